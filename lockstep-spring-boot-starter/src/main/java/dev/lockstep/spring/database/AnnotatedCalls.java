@@ -3,6 +3,7 @@ package dev.lockstep.spring.database;
 import java.lang.reflect.Method;
 import java.util.Collection;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 import java.util.function.Supplier;
 import org.aopalliance.aop.Advice;
@@ -15,9 +16,11 @@ import org.springframework.aop.framework.Advised;
 import org.springframework.aop.support.ComposablePointcut;
 import org.springframework.aop.support.DefaultPointcutAdvisor;
 import org.springframework.aop.support.StaticMethodMatcher;
+import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.config.SmartInstantiationAwareBeanPostProcessor;
 import org.springframework.cache.interceptor.BeanFactoryCacheOperationSourceAdvisor;
+import org.springframework.cache.interceptor.CacheAspectSupport;
 import org.springframework.cache.interceptor.CacheOperation;
 import org.springframework.cache.interceptor.CacheOperationSource;
 import org.springframework.cache.interceptor.CachePutOperation;
@@ -43,12 +46,15 @@ import org.springframework.util.function.SingletonSupplier;
  */
 final class AnnotatedCalls implements SmartInstantiationAwareBeanPostProcessor {
 
+    private final BeanFactory beans;
+    private final Set<String> caches;
     private final ObjectProvider<CacheOperationSource> operations;
     private final ObjectProvider<PlatformTransactionManager> transactions;
     private final Supplier<@Nullable TransactionAttributeSource> attributes;
     private final Methods cached;
     private final Methods putting;
     private final Methods changing;
+    private final Methods needingSuccess;
     private volatile @Nullable CacheOperationSource annotations;
 
     /**
@@ -59,16 +65,20 @@ final class AnnotatedCalls implements SmartInstantiationAwareBeanPostProcessor {
      * @param strict those that must be told before a commit
      */
     AnnotatedCalls(
+            BeanFactory beans,
             ObjectProvider<CacheOperationSource> operations,
             ObjectProvider<PlatformTransactionManager> transactions,
             ObjectProvider<TransactionAttributeSource> attributes,
             Set<String> caches,
             Set<String> strict) {
+        this.beans = beans;
+        this.caches = caches;
         this.operations = operations;
         this.transactions = transactions;
         this.attributes = SingletonSupplier.ofNullable(attributes::getIfUnique); // it is asked with each call
         cached = new Methods(one -> isOneOf(one, caches));
         putting = new Methods(one -> one instanceof CachePutOperation && isOneOf(one, caches));
+        needingSuccess = new Methods(one -> FailedChanges.needsSuccess(one) && isOneOf(one, caches));
         changing = new Methods(one -> !(one instanceof CacheableOperation) && isOneOf(one, strict));
     }
 
@@ -109,7 +119,11 @@ final class AnnotatedCalls implements SmartInstantiationAwareBeanPostProcessor {
         } else if (isRepository(proxy)) {
             proxy.addAdvisor(cache++, around(changing, this::inTransaction));
         }
+        Advisor caching = proxy.getAdvisors()[cache];
+        SingletonSupplier<FailedChanges> failed =
+                SingletonSupplier.of(() -> new FailedChanges((CacheAspectSupport) caching.getAdvice(), beans, caches));
         proxy.addAdvisor(cache + 1, around(cached, this::run));
+        proxy.addAdvisor(cache, around(needingSuccess, method -> change(method, failed)));
         proxy.addAdvisor(cache, around(cached, this::call));
     }
 
@@ -119,8 +133,7 @@ final class AnnotatedCalls implements SmartInstantiationAwareBeanPostProcessor {
 
     /** Around all that a cache is asked for. */
     private @Nullable Object call(MethodInvocation method) throws Throwable {
-        Object target = method.getThis();
-        Class<?> type = target == null ? method.getMethod().getDeclaringClass() : target.getClass();
+        Class<?> type = typeOf(method);
         Call call = Call.begin(!putting.matches(method.getMethod(), type), isApart(method.getMethod(), type));
         try {
             return method.proceed();
@@ -129,13 +142,45 @@ final class AnnotatedCalls implements SmartInstantiationAwareBeanPostProcessor {
         }
     }
 
+    private static Class<?> typeOf(MethodInvocation method) {
+        Object target = method.getThis();
+        return target == null ? method.getMethod().getDeclaringClass() : target.getClass();
+    }
+
+    /** Around a method whose changes may be committed although it fails. */
+    private @Nullable Object change(MethodInvocation method, SingletonSupplier<FailedChanges> failed) throws Throwable {
+        Object result;
+        try {
+            result = method.proceed();
+        } catch (Throwable e) {
+            // With soon-equal the method's own transaction may have ended already.
+            if (!Call.sawOnlyRollbacks()
+                    || TransactionSynchronizationManager.isActualTransactionActive()
+                    || transactionOf(method.getMethod(), typeOf(method)) == null) {
+                failed.obtain().evict(method);
+            }
+            throw e;
+        }
+        return result instanceof CompletableFuture<?> future
+                ? future.whenComplete((value, failure) -> {
+                    if (failure != null) {
+                        failed.obtain().evict(method);
+                    }
+                })
+                : result;
+    }
+
+    private @Nullable TransactionAttribute transactionOf(Method method, Class<?> type) {
+        TransactionAttributeSource source = attributes.get();
+        return source == null ? null : source.getTransactionAttribute(method, type);
+    }
+
     /** Whether the method puts the current transaction aside, so that it does not matter what that one has done. */
     private boolean isApart(Method method, Class<?> type) {
         if (!TransactionSynchronizationManager.isActualTransactionActive()) {
             return false;
         }
-        TransactionAttributeSource source = attributes.get();
-        TransactionAttribute wanted = source == null ? null : source.getTransactionAttribute(method, type);
+        TransactionAttribute wanted = transactionOf(method, type);
         return wanted != null && wanted.getPropagationBehavior() == TransactionDefinition.PROPAGATION_REQUIRES_NEW;
     }
 

@@ -23,6 +23,8 @@ final class Call {
     private final boolean apart;
     private final List<Load> loads = new ArrayList<>(1);
     private boolean running;
+    private boolean committed;
+    private boolean rolledBack;
     private volatile boolean elsewhere;
     private int users = 1;
 
@@ -100,6 +102,21 @@ final class Call {
             }
             all.forEach(news);
         }
+    }
+
+    /** A transaction of this thread is about to end. */
+    static void transactionEnds(boolean commits) {
+        for (Call call = CURRENT.get(); call != null; call = call.outer) {
+            call.committed |= commits;
+            call.rolledBack |= !commits;
+        }
+        eachLoad(commits ? Load::sawCommit : Load::sawRollback);
+    }
+
+    /** Whether transactions have ended within the current call, and none of them by a commit. */
+    static boolean sawOnlyRollbacks() {
+        Call call = CURRENT.get();
+        return call != null && call.rolledBack && !call.committed;
     }
 
     synchronized void add(Load load) {

@@ -32,7 +32,7 @@ final class CommitHook implements TransactionExecutionListener, BeanPostProcesso
         if (transaction.isNested() || transaction.isRollbackOnly()) {
             return;
         }
-        Call.eachLoad(Load::sawCommit);
+        Call.transactionEnds(true);
         if (TransactionChanges.find() == null) {
             return;
         }
@@ -55,6 +55,6 @@ final class CommitHook implements TransactionExecutionListener, BeanPostProcesso
 
     @Override
     public void beforeRollback(TransactionExecution transaction) {
-        Call.eachLoad(Load::sawRollback);
+        Call.transactionEnds(false);
     }
 }

@@ -1,5 +1,6 @@
 package dev.lockstep.spring.database;
 
+import dev.lockstep.readthrough.Changes;
 import dev.lockstep.readthrough.Lookup;
 import dev.lockstep.readthrough.ReadThrough;
 import java.util.List;
@@ -12,6 +13,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.cache.Cache;
 import org.springframework.cache.support.SimpleValueWrapper;
+import org.springframework.dao.DataAccessResourceFailureException;
 
 /**
  * A cache whose values come from a database, by methods of the application. What is put by {@code @CachePut} or evicted counts as a
@@ -46,7 +48,7 @@ final class DatabaseCache implements Cache {
         return opening.level();
     }
 
-    ReadThrough<String, Object> values() {
+    ReadThrough<Object, Object> values() {
         return opening.get().values();
     }
 
@@ -54,7 +56,29 @@ final class DatabaseCache implements Cache {
         return opening.get().source();
     }
 
-    String textOf(Object key) {
+    /** @param key null if it is the whole cache */
+    void addTo(Changes changes, @Nullable Object key) {
+        if (key == null) {
+            changes.addAll(values());
+        } else {
+            changes.add(values(), List.of(Key.of(key, textOf(key))));
+        }
+    }
+
+    /** Spring's own cache, if that still answers this read. */
+    private @Nullable Cache before(Object key) {
+        Opening.Parts parts = opening.find();
+        return parts == null || parts.before() == null || isChangedHere(Key.of(key, textOf(key)))
+                ? null
+                : parts.before();
+    }
+
+    /** The load of this key, which ends now; null if there is none. */
+    private @Nullable Load take(Call call, Object key) {
+        return opening.find() == null ? null : call.take(this, textOf(key));
+    }
+
+    private String textOf(Object key) {
         return opening.get().entries().textOf(key);
     }
 
@@ -64,38 +88,46 @@ final class DatabaseCache implements Cache {
     }
 
     /** Whether the current transaction has changed it, so that only this transaction sees what it has written. */
-    private boolean isChangedHere(String text) {
+    private boolean isChangedHere(Object whole) {
         TransactionChanges changes = TransactionChanges.find();
-        return changes != null && changes.has(this, text);
+        return changes != null && changes.has(this, whole);
     }
 
     /** @param call whose method is called if nothing is found; null if the value will not be kept */
     private @Nullable ValueWrapper find(Object key, @Nullable Call call) {
-        Opening.Parts parts = opening.get();
+        Opening.Parts parts = opening.find();
+        if (parts == null) {
+            return null;
+        }
         String text = parts.entries().textOf(key);
-        if (isChangedHere(text)) {
+        Object whole = Key.of(key, text);
+        if (isChangedHere(whole)) {
             return null;
         }
         if (parts.before() != null) {
             return parts.before().get(key);
         }
         if (call == null || !call.onlyReads() || Call.isLoading(this, text)) {
-            return found(parts.values().peek(text));
+            return found(parts.values().peek(whole));
         }
         // Only a transaction of this source is put aside by another one of it, with all that JPA has of it.
         boolean apart = call.isApart() && parts.source().inUse() != null;
         if (!apart && !parts.source().showsNewest()) {
-            ValueWrapper found = found(parts.values().peek(text));
+            ValueWrapper found = found(parts.values().peek(whole));
             if (found == null) {
                 willNotKeep();
             }
             return found;
         }
-        Lookup<Object> lookup = parts.values().lookUp(text);
+        Lookup<Object> lookup = parts.values().lookUp(whole);
         if (lookup.isFound()) {
             return found(lookup);
         }
         FirstLevelCaches.empty();
+        if (!lookup.mayFill()) {
+            lookup.close();
+            return null;
+        }
         Load load = new Load(this, text, lookup, parts.source(), apart);
         if (load.isInVain()) {
             load.giveUp(); // now, so that nobody waits for it
@@ -135,8 +167,8 @@ final class DatabaseCache implements Cache {
 
     @Override
     public <T> @Nullable T get(Object key, Callable<T> loader) {
-        Cache before = opening.get().before();
-        if (before != null && !isChangedHere(textOf(key))) {
+        Cache before = before(key);
+        if (before != null) {
             return before.get(key, loader);
         }
         Call call = Call.beginLoading();
@@ -174,8 +206,8 @@ final class DatabaseCache implements Cache {
 
     @Override
     public <T> CompletableFuture<T> retrieve(Object key, Supplier<CompletableFuture<T>> loader) {
-        Cache before = opening.get().before();
-        if (before != null && !isChangedHere(textOf(key))) {
+        Cache before = before(key);
+        if (before != null) {
             return before.retrieve(key, loader);
         }
         Call call = Call.beginLoading();
@@ -191,7 +223,7 @@ final class DatabaseCache implements Cache {
             } finally {
                 Call.running(false);
             }
-            Load load = call.take(this, textOf(key));
+            Load load = take(call, key);
             return load == null
                     ? loading
                     : loading.whenComplete((value, failure) -> {
@@ -218,12 +250,11 @@ final class DatabaseCache implements Cache {
     }
 
     private void keep(Call call, Object key, @Nullable Object value) {
-        String text = textOf(key);
-        Cache before = opening.get().before();
-        if (before != null && !isChangedHere(text)) {
+        Cache before = before(key);
+        if (before != null) {
             before.put(key, value);
         }
-        Load load = call.take(this, text);
+        Load load = take(call, key);
         if (load == null) {
             return;
         }
@@ -248,15 +279,29 @@ final class DatabaseCache implements Cache {
     private void change(@Nullable Object key) {
         TransactionChanges changes = TransactionChanges.findOrBegin();
         if (changes != null) {
-            changes.add(this, key);
-            return;
-        }
-        wasToldLate();
-        if (key == null) {
-            values().changedAll();
+            try {
+                changes.add(this, key);
+            } catch (DataAccessResourceFailureException e) {
+                changes.refuse(e);
+                throw e;
+            }
+        } else if (opening.find() != null) {
+            changed(key);
         } else {
-            values().changed(List.of(textOf(key)));
+            opening.later().thenRun(() -> changed(key)).whenComplete((done, failure) -> {
+                if (failure != null) {
+                    log.error(
+                            "An entry of the cache {} was not removed, and may be old until it expires", name, failure);
+                }
+            });
         }
+    }
+
+    private void changed(@Nullable Object key) {
+        wasToldLate();
+        Changes committed = new Changes();
+        addTo(committed, key);
+        committed.afterwards();
         evictPlain(key);
     }
 

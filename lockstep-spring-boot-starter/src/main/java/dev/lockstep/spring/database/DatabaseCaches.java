@@ -1,6 +1,7 @@
 package dev.lockstep.spring.database;
 
 import dev.lockstep.readthrough.CacheSpec;
+import dev.lockstep.readthrough.Changes;
 import dev.lockstep.readthrough.DatabaseException;
 import dev.lockstep.readthrough.ReadThrough;
 import dev.lockstep.spring.cache.NamedCaches;
@@ -68,7 +69,7 @@ final class DatabaseCaches implements NamedCaches, SmartInitializingSingleton, A
         PlainEntries plain = PlainEntries.of(name, manager);
         try {
             Source source = sources.of(name, level, wanted.dataSource());
-            ReadThrough<String, Object> values =
+            ReadThrough<Object, Object> values =
                     values(source, plain.place(), Settings.of(name, level, plain, environment));
             boolean prepares = level == Level.PREPARE;
             if (prepares) {
@@ -82,19 +83,19 @@ final class DatabaseCaches implements NamedCaches, SmartInitializingSingleton, A
                     prepares || wanted.rollout());
         } catch (DatabaseException e) {
             throw new IllegalStateException(
-                    property(name, level) + ": " + e.getMessage() + (lacksTables(e) ? MIGRATION : ""), e);
+                    property(name, level) + ": " + e.getMessage() + (e.isTableMissing() ? MIGRATION : ""), e);
         } catch (SQLException e) {
             throw new DataAccessResourceFailureException(
                     "The database beside which the cache " + name + " stands cannot be reached: " + e.getMessage(), e);
         }
     }
 
-    private ReadThrough<String, Object> values(Source source, String place, CacheSpec<Object> spec)
+    private ReadThrough<Object, Object> values(Source source, String place, CacheSpec<Object> spec)
             throws SQLException {
         try {
             return source.caches().cache(place, spec);
         } catch (DatabaseException e) {
-            if (!createsTables || !lacksTables(e)) {
+            if (!createsTables || !e.isTableMissing()) {
                 throw e;
             }
             try {
@@ -111,16 +112,14 @@ final class DatabaseCaches implements NamedCaches, SmartInitializingSingleton, A
         }
     }
 
-    private static boolean lacksTables(DatabaseException refusal) {
-        return String.valueOf(refusal.getMessage()).contains("Run the migration");
-    }
-
     /**
      * What processes have kept that were never-older before, while others did not tell the cache of their changes, must not count once
      * there are such processes again. Nobody waits for it: Redis may be away.
      */
-    private static void forget(String name, ReadThrough<String, Object> values) {
-        CompletableFuture.runAsync(values::changedAll).whenComplete((done, failure) -> {
+    private static void forget(String name, ReadThrough<Object, Object> values) {
+        Changes all = new Changes();
+        all.addAll(values);
+        CompletableFuture.runAsync(all::afterwards).whenComplete((done, failure) -> {
             if (failure != null) {
                 log.error(
                         "Older entries of the cache {} were not removed. Start this process anew before others make the cache"

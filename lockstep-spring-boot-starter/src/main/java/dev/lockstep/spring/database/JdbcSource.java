@@ -6,6 +6,9 @@ import java.lang.reflect.Field;
 import java.nio.charset.StandardCharsets;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.Collections;
+import java.util.Set;
+import java.util.WeakHashMap;
 import java.util.regex.Pattern;
 import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
@@ -31,6 +34,7 @@ final class JdbcSource implements Source {
     private final int isolation;
     private final boolean inAutocommit;
     private final boolean routed;
+    private final Set<Connection> asked = Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
 
     private JdbcSource(DataSource source, CachedDatabase caches, int isolation, boolean inAutocommit, boolean routed) {
         this.source = source;
@@ -95,6 +99,20 @@ final class JdbcSource implements Source {
     @Override
     public boolean mayShow(boolean older) {
         return isInUse() && with(connection -> caches.mayKeepWhatWasReadBy(connection, older));
+    }
+
+    /**
+     * Asks each connection of the pool once, whatever it was used for. So a proxy that sends its reads to a replica is known before a
+     * load ends that used it on another thread.
+     */
+    void askIfNew(Connection connection) {
+        try {
+            if (asked.add(connection.unwrap(Connection.class)) && !hasOtherServers()) {
+                caches.mayKeepWhatWasReadBy(connection, false);
+            }
+        } catch (SQLException e) {
+            // It is broken, and will answer no load.
+        }
     }
 
     @Override

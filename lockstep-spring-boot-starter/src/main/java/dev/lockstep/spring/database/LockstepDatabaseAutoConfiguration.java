@@ -9,6 +9,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import org.springframework.beans.factory.BeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
 import org.springframework.beans.factory.SmartInitializingSingleton;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
@@ -58,6 +59,26 @@ public class LockstepDatabaseAutoConfiguration {
         }
     }
 
+    static class NeverOlder implements Condition {
+
+        @Override
+        public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {
+            return !caches(context.getEnvironment(), Level.NEVER_OLDER::equals).isEmpty();
+        }
+    }
+
+    /** Only a cache that is never older has to know which server answers each load. */
+    @Configuration(proxyBeanMethods = false)
+    @ConditionalOnClass(name = {LIBRARY, "org.springframework.jdbc.core.JdbcTemplate"})
+    @Conditional(NeverOlder.class)
+    static class Watching {
+
+        @Bean
+        static ConnectionWatch lockstepConnectionWatch() {
+            return new ConnectionWatch();
+        }
+    }
+
     /** What it takes. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(name = LIBRARY)
@@ -76,11 +97,13 @@ public class LockstepDatabaseAutoConfiguration {
 
         @Bean
         static AnnotatedCalls lockstepAnnotatedCalls(
+                BeanFactory beans,
                 Environment environment,
                 ObjectProvider<CacheOperationSource> operations,
                 ObjectProvider<PlatformTransactionManager> transactions,
                 ObjectProvider<TransactionAttributeSource> attributes) {
             return new AnnotatedCalls(
+                    beans,
                     operations,
                     transactions,
                     attributes,

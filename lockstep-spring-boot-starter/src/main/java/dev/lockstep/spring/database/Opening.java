@@ -2,11 +2,22 @@ package dev.lockstep.spring.database;
 
 import dev.lockstep.readthrough.ReadThrough;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Level;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.springframework.cache.Cache;
+import org.springframework.dao.DataAccessResourceFailureException;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
 
-/** Opens a cache when it is first needed: the database may still be migrated, or be away for a moment. */
+/**
+ * Opens a cache when it is first needed: the database may still be migrated, or be away for a moment.
+ *
+ * <p>Opening takes connections from the pool. The first attempt belongs to the application's start. Later ones have a thread of their
+ * own, since the callers may hold all connections by then.
+ */
 final class Opening {
 
     /**
@@ -17,15 +28,21 @@ final class Opening {
      * @param evictsEntries whether some process may read them
      */
     record Parts(
-            ReadThrough<String, Object> values,
+            ReadThrough<Object, Object> values,
             Source source,
             PlainEntries entries,
             @Nullable Cache before,
             boolean evictsEntries) {}
 
+    /** How long after the start of an attempt callers that hold connections still wait for it. */
+    private static final long PATIENCE = TimeUnit.SECONDS.toNanos(1);
+
+    private record Attempt(CompletableFuture<Parts> result, long began) {}
+
     private final Level level;
     private final Supplier<Parts> opener;
     private volatile @Nullable Parts parts;
+    private @Nullable Attempt last;
 
     /** @param opener is asked again if it fails */
     Opening(Level level, Supplier<Parts> opener) {
@@ -37,17 +54,75 @@ final class Opening {
         return level;
     }
 
+    /**
+     * The open cache.
+     *
+     * @throws DataAccessResourceFailureException if the database is away, or the caller has to give its connection back first
+     */
     Parts get() {
         Parts known = parts;
         if (known == null) {
-            synchronized (this) {
-                known = parts;
-                if (known == null) {
-                    known = opener.get();
-                    parts = known;
-                }
-            }
+            known = await(PATIENCE);
+        }
+        if (known == null) {
+            throw new DataAccessResourceFailureException(
+                    "A cache is not open yet: its database was away when the application"
+                            + " started, and it now waits for a connection from the pool. Repeat the transaction");
         }
         return known;
+    }
+
+    /** For a reader, which can do without the cache: null if it is not open, and the caller may hold a connection. */
+    @Nullable
+    Parts find() {
+        Parts known = parts;
+        return known == null ? await(0) : known;
+    }
+
+    /** Completes when the cache is open, or this attempt has failed. */
+    CompletableFuture<Parts> later() {
+        return attempt().result();
+    }
+
+    private @Nullable Parts await(long patience) {
+        Attempt attempt = attempt();
+        CompletableFuture<@Nullable Parts> result = attempt.result().thenApply(open -> open);
+        if (TransactionSynchronizationManager.isSynchronizationActive()
+                || !TransactionSynchronizationManager.getResourceMap().isEmpty()) {
+            result = result.completeOnTimeout(
+                    null, attempt.began() + patience - System.nanoTime(), TimeUnit.NANOSECONDS);
+        }
+        try {
+            return result.join();
+        } catch (CompletionException e) {
+            throw e.getCause() instanceof RuntimeException cause ? cause : e;
+        }
+    }
+
+    private Attempt attempt() {
+        Attempt next = new Attempt(new CompletableFuture<>(), System.nanoTime());
+        Executor thread;
+        synchronized (this) {
+            if (last != null && !last.result().isCompletedExceptionally()) {
+                return last;
+            }
+            // During the start, another thread could not get the beans that this one is making.
+            thread = last == null ? Runnable::run : Opening::inBackground;
+            last = next;
+        }
+        next.result().completeAsync(this::open, thread);
+        return next;
+    }
+
+    private Parts open() {
+        Parts open = opener.get();
+        parts = open;
+        return open;
+    }
+
+    private static void inBackground(Runnable work) {
+        Thread thread = new Thread(work, "lockstep-cache-opening");
+        thread.setDaemon(true);
+        thread.start();
     }
 }

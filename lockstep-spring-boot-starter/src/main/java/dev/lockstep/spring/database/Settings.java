@@ -17,9 +17,6 @@ final class Settings {
     private static final Duration LONGEST = Duration.ofDays(365);
     private static final Duration LONGEST_ABSENCE = Duration.ofMinutes(5);
 
-    /** What is worth caching may take long. If a process dies meanwhile, nobody keeps the value for so long. */
-    private static final Duration LONGEST_LOAD = Duration.ofSeconds(30);
-
     /** What {@code lockstep.near-cache.NAME} says. */
     record Near(@Nullable Long entries, @Nullable Duration lease) {
 
@@ -45,7 +42,6 @@ final class Settings {
         Duration absence = expiry.compareTo(LONGEST_ABSENCE) < 0 ? expiry : LONGEST_ABSENCE;
         CacheSpec<Object> spec = CacheSpec.of(plain)
                 .agreement(level == Level.SOON_EQUAL ? Agreement.SOON_EQUAL : Agreement.NEVER_OLDER)
-                .longestLoad(LONGEST_LOAD)
                 .expiry(expiry)
                 .absence(configuration.getAllowCacheNullValues() ? absence : Duration.ZERO);
         Near near = Binder.get(environment)

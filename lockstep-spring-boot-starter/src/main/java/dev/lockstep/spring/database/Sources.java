@@ -18,6 +18,7 @@ final class Sources implements AutoCloseable {
 
     private final ConfigurableListableBeanFactory beans;
     private final Map<Object, Source> open = new HashMap<>();
+    private boolean closed;
 
     Sources(ConfigurableListableBeanFactory beans) {
         this.beans = beans;
@@ -25,6 +26,9 @@ final class Sources implements AutoCloseable {
 
     /** @param wanted name of its bean; null if there is one only */
     synchronized Source of(String cache, Level level, @Nullable String wanted) throws SQLException {
+        if (closed) {
+            throw new IllegalStateException("The cache " + cache + " was used after its application was closed");
+        }
         String[] known = ClassUtils.isPresent("org.springframework.jdbc.datasource.DataSourceUtils", null)
                 ? beans.getBeanNamesForType(DataSource.class)
                 : new String[0];
@@ -46,6 +50,9 @@ final class Sources implements AutoCloseable {
             one = JdbcSource.of(source, CachedDatabase.of(lockstep(), source));
             open.put(source, one);
             beans.registerDependentBean(name, BEAN); // so that its connections are given back in time
+        }
+        if (level == Level.NEVER_OLDER && one instanceof JdbcSource jdbc) {
+            beans.getBeanProvider(ConnectionWatch.class).ifAvailable(watch -> watch.add(source, jdbc));
         }
         return one;
     }
@@ -73,6 +80,7 @@ final class Sources implements AutoCloseable {
 
     @Override
     public synchronized void close() {
+        closed = true;
         open.values().forEach(Source::close);
         open.clear();
     }

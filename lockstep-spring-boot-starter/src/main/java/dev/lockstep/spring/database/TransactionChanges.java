@@ -5,7 +5,6 @@ import java.sql.SQLException;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
-import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
@@ -28,6 +27,7 @@ final class TransactionChanges implements TransactionSynchronization {
     private final Map<Source, Changes> changes = new LinkedHashMap<>();
     private final Map<DatabaseCache, Set<Object>> keys = new LinkedHashMap<>();
     private final Set<Source> told = new HashSet<>();
+    private @Nullable RuntimeException refusal;
 
     /** Those of the current transaction; null if there are none. */
     static @Nullable TransactionChanges find() {
@@ -57,22 +57,26 @@ final class TransactionChanges implements TransactionSynchronization {
     void add(DatabaseCache cache, @Nullable Object key) {
         Source source = cache.source();
         Changes all = changes.computeIfAbsent(source, any -> new Changes());
-        if (key == null) {
-            all.addAll(cache.values());
-        } else {
-            all.add(cache.values(), List.of(cache.textOf(key)));
-        }
+        cache.addTo(all, key);
         keys.computeIfAbsent(cache, any -> new LinkedHashSet<>()).add(key == null ? ALL : key);
         told.remove(source);
     }
 
-    boolean has(DatabaseCache cache, String key) {
+    /** A cache cannot take a change, so that the transaction must not commit, even if its caller catches the failure. */
+    void refuse(RuntimeException cause) {
+        refusal = cause;
+    }
+
+    boolean has(DatabaseCache cache, Object key) {
         Changes all = changes.get(cache.source());
         return all != null && all.has(cache.values(), key);
     }
 
     /** The last thing before the commit. */
     void beforeCommit() throws SQLException {
+        if (refusal != null) {
+            throw new SQLException(refusal.getMessage(), refusal);
+        }
         for (Map.Entry<Source, Changes> one : changes.entrySet()) {
             if (one.getKey().beforeCommit(one.getValue())) {
                 told.add(one.getKey());

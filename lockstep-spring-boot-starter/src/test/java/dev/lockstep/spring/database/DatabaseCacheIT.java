@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
 import static org.awaitility.Awaitility.await;
 
+import com.zaxxer.hikari.HikariDataSource;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.readthrough.ReadThrough;
@@ -20,6 +21,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.Function;
+import javax.sql.DataSource;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
@@ -158,6 +160,26 @@ class DatabaseCacheIT {
             }
             assertThat(loadsSince()).as("kind %s", kind).isEqualTo(1);
         }
+    }
+
+    @Test
+    void watchingConnectionsLeavesThePoolAndItsTransactionsAsTheyAre() throws Exception {
+        HikariDataSource pool = shop.getBean(HikariDataSource.class);
+        DataSource watched = shop.getBean(JdbcTemplate.class).getDataSource();
+        assertThat(pool).isExactlyInstanceOf(HikariDataSource.class);
+        assertThat(((HikariDataSource) watched).getPoolName()).isEqualTo(pool.getPoolName());
+        assertThat(watched.unwrap(HikariDataSource.class)).isSameAs(pool);
+        transaction().executeWithoutResult(status -> {
+            new JdbcTemplate(pool).update("update product set price = 1 where id = ?", id);
+            assertThat(prices.loadDirectly(id)).isEqualTo(1);
+            status.setRollbackOnly();
+        });
+        int held = pool.getHikariPoolMXBean().getActiveConnections();
+        prices.after(id, () -> {
+            assertThat(prices.loadDirectly(id)).isNotEqualTo(1);
+            assertThat(pool.getHikariPoolMXBean().getActiveConnections()).isEqualTo(held);
+            return 0;
+        });
     }
 
     @Test

@@ -182,7 +182,7 @@ class JpaCacheIT {
     }
 
     /** As with spring.jpa.open-in-view, which is on by default. */
-    private static void request(ConfigurableApplicationContext pod, Runnable work) {
+    static void request(ConfigurableApplicationContext pod, Runnable work) {
         EntityManagerFactory factory = pod.getBean(EntityManagerFactory.class);
         EntityManager request = factory.createEntityManager();
         TransactionSynchronizationManager.bindResource(factory, new EntityManagerHolder(request));

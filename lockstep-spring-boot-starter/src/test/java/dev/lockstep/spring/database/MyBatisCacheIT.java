@@ -67,7 +67,7 @@ class MyBatisCacheIT {
         }
 
         @Bean
-        Products products(SqlSessionFactory sessions) {
+        Products mappedProducts(SqlSessionFactory sessions) {
             sessions.getConfiguration().addMapper(Mapper.class);
             return new Products(new SqlSessionTemplate(sessions, ExecutorType.BATCH).getMapper(Mapper.class));
         }

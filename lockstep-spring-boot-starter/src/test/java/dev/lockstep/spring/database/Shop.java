@@ -1,7 +1,12 @@
 package dev.lockstep.spring.database;
 
+import static org.awaitility.Awaitility.await;
+
 import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.localdatabase.DatabasePair;
 import dev.lockstep.readthrough.TestDatabase;
+import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -10,6 +15,8 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.springframework.boot.WebApplicationType;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.boot.builder.SpringApplicationBuilder;
+import org.springframework.cache.Cache;
+import org.springframework.cache.CacheManager;
 import org.springframework.cache.annotation.CacheEvict;
 import org.springframework.cache.annotation.CachePut;
 import org.springframework.cache.annotation.Cacheable;
@@ -17,7 +24,10 @@ import org.springframework.cache.annotation.EnableCaching;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.core.io.ClassPathResource;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.jdbc.datasource.init.ResourceDatabasePopulator;
 import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.annotation.Transactional;
 
@@ -30,15 +40,48 @@ class Shop {
     /** Whether {@code -Dlockstep.database-bin} names a server. */
     static final boolean ON_MYSQL = !TestDatabase.program().isEmpty();
 
+    static final String PGPOOL = System.getProperty("lockstep.pgpool-bin", "");
+
     /** The address of a new database with products: on MySQL or MariaDB, or else on PostgreSQL. */
     static String database() {
         String url = TestDatabase.emptyOnServer();
-        TestDatabase.runAt(
-                url,
-                "create table product (id int primary key, price int)",
-                "insert into product with recursive one (id) as (select 1 union all select id + 1 from one where id < 100)"
-                        + " select id, 10 * id from one");
+        TestDatabase.runAt(url, products());
         return url;
+    }
+
+    static String[] products() {
+        return new String[] {
+            "create table product (id int primary key, price int)",
+            "insert into product with recursive one (id) as (select 1 union all select id + 1 from one where id < 100)"
+                    + " select id, 10 * id from one"
+        };
+    }
+
+    /** A primary and its replica, of the same kind as {@link #database}. */
+    static DatabasePair pair() {
+        return ON_MYSQL ? DatabasePair.of(Path.of(TestDatabase.program())) : DatabasePair.postgresql();
+    }
+
+    /** Gives both servers the products and the tables of Lockstep. */
+    static void prepare(DatabasePair pair) {
+        String file = "dev/lockstep/readthrough/" + (pair.primary().isMysql() ? "mysql.sql" : "postgresql.sql");
+        new ResourceDatabasePopulator(new ClassPathResource(file)).execute(new DriverManagerDataSource(pair.url()));
+        pair.run(products());
+    }
+
+    static Cache cache(ConfigurableApplicationContext shop, String name) {
+        return shop.getBean(CacheManager.class).getCache(name);
+    }
+
+    /** Reads on this thread until the cache has the key. */
+    static void fill(Cache cache, Object key, Runnable read) {
+        await("the key " + key + " in " + cache.getName())
+                .pollInSameThread()
+                .pollInterval(Duration.ofMillis(5))
+                .until(() -> {
+                    read.run();
+                    return cache.get(key) != null;
+                });
     }
 
     static final String JPA = "org.springframework.boot.autoconfigure.orm.jpa.HibernateJpaAutoConfiguration,"

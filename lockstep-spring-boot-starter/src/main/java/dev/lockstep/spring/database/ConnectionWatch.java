@@ -1,0 +1,175 @@
+package dev.lockstep.spring.database;
+
+import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
+import java.sql.Connection;
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import javax.sql.DataSource;
+import org.aopalliance.intercept.MethodInterceptor;
+import org.apache.ibatis.mapping.Environment;
+import org.apache.ibatis.session.defaults.DefaultSqlSessionFactory;
+import org.jspecify.annotations.Nullable;
+import org.springframework.aop.framework.AopProxyUtils;
+import org.springframework.aop.framework.ProxyFactory;
+import org.springframework.aop.support.AopUtils;
+import org.springframework.beans.DirectFieldAccessor;
+import org.springframework.beans.factory.config.BeanPostProcessor;
+import org.springframework.core.InfrastructureProxy;
+import org.springframework.core.NativeDetector;
+import org.springframework.jdbc.core.JdbcOperations;
+import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.core.namedparam.NamedParameterJdbcOperations;
+import org.springframework.jdbc.core.simple.JdbcClient;
+import org.springframework.jdbc.datasource.DataSourceTransactionManager;
+import org.springframework.jdbc.datasource.SmartDataSource;
+import org.springframework.jdbc.datasource.TransactionAwareDataSourceProxy;
+import org.springframework.orm.jpa.LocalContainerEntityManagerFactoryBean;
+import org.springframework.transaction.support.TransactionSynchronizationUtils;
+import org.springframework.util.ClassUtils;
+import org.springframework.util.ReflectionUtils;
+
+/**
+ * Stands between a DataSource and JdbcTemplate, JPA, MyBatis or a transaction manager, and hands out {@link WatchedConnection}s.
+ * Without a transaction these give their connection back before the cached method returns, too early to ask it which server answered.
+ *
+ * <p>The DataSource bean stays as it is, since Spring Boot reads its fields. Binding one connection to the whole method would be
+ * simpler, but a transaction within the method would then wait for a second one.
+ */
+final class ConnectionWatch implements BeanPostProcessor {
+
+    private static final ClassLoader CLASSES = ConnectionWatch.class.getClassLoader();
+    private static final boolean JPA = ClassUtils.isPresent("jakarta.persistence.EntityManagerFactory", CLASSES)
+            && ClassUtils.isPresent("org.springframework.orm.jpa.EntityManagerHolder", CLASSES);
+    private static final boolean MYBATIS = ClassUtils.isPresent("org.apache.ibatis.session.SqlSessionFactory", CLASSES);
+
+    /** A JdbcClient has a NamedParameterJdbcTemplate, which has the JdbcTemplate. */
+    private static final int DEEPEST_TEMPLATE = 3;
+
+    private final Map<DataSource, JdbcSource> sources = new ConcurrentHashMap<>();
+
+    /** Watches the connections of this DataSource from now on. */
+    void add(DataSource pool, JdbcSource source) {
+        sources.put(pool, source);
+    }
+
+    @Override
+    public Object postProcessBeforeInitialization(Object bean, String name) {
+        if (bean instanceof DataSourceTransactionManager transactions && transactions.getDataSource() != null) {
+            transactions.setDataSource(watched(transactions.getDataSource()));
+        } else if (JPA) {
+            Jpa.watch(bean, this);
+        }
+        return bean;
+    }
+
+    @Override
+    public Object postProcessAfterInitialization(Object bean, String name) {
+        Object target = AopProxyUtils.getSingletonTarget(bean);
+        watchTemplates(target == null ? bean : target, 0);
+        if (MYBATIS) {
+            MyBatis.watch(bean, this);
+        }
+        return bean;
+    }
+
+    /** Looks into fields too: many beans make their own template from the DataSource. */
+    private void watchTemplates(@Nullable Object owner, int depth) {
+        if (owner instanceof JdbcTemplate template) {
+            // A subclass, or the proxy of a scope, may choose its DataSource for each call.
+            if (template.getClass() == JdbcTemplate.class && template.getDataSource() != null) {
+                template.setDataSource(watched(template.getDataSource()));
+            }
+        } else if (owner != null && depth < DEEPEST_TEMPLATE) {
+            try {
+                ReflectionUtils.doWithFields(
+                        owner.getClass(),
+                        field -> watchTemplates(field.get(owner), depth + 1),
+                        field -> isTemplate(field.getType()) && field.trySetAccessible());
+            } catch (IllegalStateException e) {
+                // A field has the type of a library that is missing. Loads by this bean count as not seen.
+            }
+        }
+    }
+
+    private static boolean isTemplate(Class<?> type) {
+        return JdbcOperations.class.isAssignableFrom(type)
+                || NamedParameterJdbcOperations.class.isAssignableFrom(type)
+                || type == JdbcClient.class;
+    }
+
+    private DataSource watched(DataSource pool) {
+        // Spring treats these in ways of their own; the first include those that are watched already.
+        if (pool instanceof InfrastructureProxy
+                || pool instanceof SmartDataSource
+                || pool instanceof TransactionAwareDataSourceProxy
+                || NativeDetector.inNativeImage()) {
+            return pool;
+        }
+        // As an InfrastructureProxy it shares the transactions of the pool itself.
+        ProxyFactory proxy = new ProxyFactory(DataSource.class, InfrastructureProxy.class);
+        if (canBeExtended(pool.getClass())) { // for code that casts what getDataSource() returns
+            proxy.setTargetClass(pool.getClass());
+            proxy.setProxyTargetClass(true);
+        }
+        proxy.addAdvice((MethodInterceptor) call -> {
+            if (call.getMethod().getDeclaringClass() == InfrastructureProxy.class) {
+                return TransactionSynchronizationUtils.unwrapResourceIfNecessary(pool);
+            }
+            Object result = AopUtils.invokeJoinpointUsingReflection(pool, call.getMethod(), call.getArguments());
+            JdbcSource source = sources.get(pool);
+            return source != null && result instanceof Connection connection
+                    ? WatchedConnection.of(connection, source)
+                    : result;
+        });
+        return (DataSource) proxy.getProxy();
+    }
+
+    private static boolean canBeExtended(Class<?> type) {
+        for (Method method : type.getMethods()) {
+            Class<?> result = method.getReturnType();
+            if ((Modifier.isFinal(method.getModifiers()) && method.getDeclaringClass() != Object.class)
+                    || (result != Connection.class && Connection.class.isAssignableFrom(result))) {
+                return false;
+            }
+        }
+        return Modifier.isPublic(type.getModifiers())
+                && !Modifier.isFinal(type.getModifiers())
+                && !type.isSealed()
+                && !type.getModule().isNamed();
+    }
+
+    private static final class Jpa {
+
+        static void watch(Object bean, ConnectionWatch watch) {
+            if (bean instanceof LocalContainerEntityManagerFactoryBean factory
+                    && factory.getDataSource() != null
+                    && isWithoutJta(factory)) {
+                factory.setDataSource(watch.watched(factory.getDataSource()));
+            }
+        }
+
+        /** The factory has a setter for each kind of DataSource, but one getter for both. */
+        private static boolean isWithoutJta(LocalContainerEntityManagerFactoryBean factory) {
+            DirectFieldAccessor fields = new DirectFieldAccessor(factory);
+            String jta = "internalPersistenceUnitManager.defaultJtaDataSource";
+            return fields.isReadableProperty(jta) && fields.getPropertyValue(jta) == null;
+        }
+    }
+
+    private static final class MyBatis {
+
+        static void watch(Object bean, ConnectionWatch watch) {
+            if (bean instanceof DefaultSqlSessionFactory sessions) {
+                Environment usual = sessions.getConfiguration().getEnvironment();
+                if (usual != null) {
+                    sessions.getConfiguration()
+                            .setEnvironment(new Environment(
+                                    usual.getId(),
+                                    usual.getTransactionFactory(),
+                                    watch.watched(usual.getDataSource())));
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,48 @@
+package dev.lockstep.spring.database;
+
+import java.lang.reflect.Field;
+import java.math.BigDecimal;
+import java.util.Arrays;
+import java.util.Objects;
+import java.util.UUID;
+import org.jspecify.annotations.Nullable;
+import org.springframework.cache.interceptor.SimpleKey;
+import org.springframework.util.ReflectionUtils;
+
+/**
+ * A key whose text may not tell it from others, such as {@code ("a,b", "c")} and {@code ("a", "b,c")}.
+ *
+ * @param text what Spring makes of it: its name in Redis
+ * @param original what the cache tells it from others by
+ */
+record Key(String text, @Nullable Object original) {
+
+    /** A SimpleKey has no getter. */
+    private static final Field PARAMS = Objects.requireNonNull(
+            ReflectionUtils.findField(SimpleKey.class, "params"),
+            "This release of Spring has a SimpleKey without params");
+
+    static {
+        ReflectionUtils.makeAccessible(PARAMS);
+    }
+
+    /** The key as the cache gets it: the text alone if that says it all. */
+    static Object of(Object key, String text) {
+        boolean plain = key instanceof String
+                || (key instanceof Number && !(key instanceof BigDecimal))
+                || key instanceof UUID
+                || key instanceof Enum;
+        return plain ? text : new Key(text, opened(key));
+    }
+
+    private static @Nullable Object opened(@Nullable Object key) {
+        return key instanceof SimpleKey && ReflectionUtils.getField(PARAMS, key) instanceof Object[] params
+                ? Arrays.stream(params).map(Key::opened).toList()
+                : key;
+    }
+
+    @Override
+    public String toString() {
+        return text;
+    }
+}
