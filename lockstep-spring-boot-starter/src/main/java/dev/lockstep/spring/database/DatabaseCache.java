@@ -58,7 +58,7 @@ final class DatabaseCache implements Cache {
 
     /** @param key null if it is the whole cache */
     void addTo(Changes changes, @Nullable Object key) {
-        if (key == null) {
+        if (key == null || Key.hasManyTexts(key)) {
             changes.addAll(values());
         } else {
             changes.add(values(), List.of(Key.of(key, textOf(key))));

@@ -1,5 +1,8 @@
 package dev.lockstep.spring.database;
 
+import java.util.Set;
+import java.util.Map;
+import java.util.function.Supplier;
 import java.lang.reflect.Field;
 import java.math.BigDecimal;
 import java.util.Arrays;
@@ -12,10 +15,10 @@ import org.springframework.util.ReflectionUtils;
 /**
  * A key whose text may not tell it from others, such as {@code ("a,b", "c")} and {@code ("a", "b,c")}.
  *
- * @param text what Spring makes of it: its name in Redis
+ * @param text what Spring makes of it: its name in Redis. Not a String, which the cache would take for a part of the key
  * @param original what the cache tells it from others by
  */
-record Key(String text, @Nullable Object original) {
+record Key(Supplier<String> text, @Nullable Object original) {
 
     /** A SimpleKey has no getter. */
     private static final Field PARAMS = Objects.requireNonNull(
@@ -32,7 +35,12 @@ record Key(String text, @Nullable Object original) {
                 || (key instanceof Number && !(key instanceof BigDecimal))
                 || key instanceof UUID
                 || key instanceof Enum;
-        return plain ? text : new Key(text, opened(key));
+        return plain ? text : new Key(() -> text, opened(key));
+    }
+
+    /** Whether equal keys may have other texts: Spring writes the members of these in the order in which they come. */
+    static boolean hasManyTexts(Object key) {
+        return (key instanceof Set<?> set && set.size() > 1) || (key instanceof Map<?, ?> map && map.size() > 1);
     }
 
     private static @Nullable Object opened(@Nullable Object key) {
@@ -43,6 +51,6 @@ record Key(String text, @Nullable Object original) {
 
     @Override
     public String toString() {
-        return text;
+        return text.get();
     }
 }

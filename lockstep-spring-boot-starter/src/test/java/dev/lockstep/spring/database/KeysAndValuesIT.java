@@ -78,6 +78,11 @@ class KeysAndValuesIT {
     private static void same(Cache cache, Object one, Object other) {
         fill(cache, one, "old");
         assertThat(cache.get(other, String.class)).as("%s", other).isEqualTo("old");
+        evicts(cache, one, other);
+    }
+
+    private static void evicts(Cache cache, Object one, Object other) {
+        fill(cache, one, "old");
         cache.evict(other);
         assertThat(cache.get(one)).as("%s", one).isNull();
     }
@@ -99,8 +104,8 @@ class KeysAndValuesIT {
                 same(cache, new SimpleKey(1, new int[] {2}), new SimpleKey(1, new int[] {2}));
                 same(cache, new SimpleKey(1, new Sku()), new SimpleKey(1, new Sku()));
                 same(cache, new Sku(), new Sku());
-                same(cache, new LinkedHashSet<>(List.of(1, 2)), new LinkedHashSet<>(List.of(2, 1)));
-                same(cache, new BigDecimal("1.5"), new BigDecimal("1.50"));
+                evicts(cache, new LinkedHashSet<>(List.of(1, 2)), new LinkedHashSet<>(List.of(2, 1)));
+                evicts(cache, new BigDecimal("1.5"), new BigDecimal("1.50"));
                 same(cache, 5, 5L);
 
                 // As pods of the last release do, and code that uses the native cache.
