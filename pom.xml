@@ -18,6 +18,7 @@
   <modules>
     <module>lockstep-bom</module>
     <module>lockstep-local</module>
+    <module>lockstep-local-database</module>
     <module>lockstep-topology</module>
     <module>lockstep-client</module>
     <module>lockstep-nearcache</module>

@@ -41,6 +41,11 @@
       </dependency>
       <dependency>
         <groupId>dev.lockstep</groupId>
+        <artifactId>lockstep-local-database</artifactId>
+        <version>${project.version}</version>
+      </dependency>
+      <dependency>
+        <groupId>dev.lockstep</groupId>
         <artifactId>lockstep-topology</artifactId>
         <version>${project.version}</version>
       </dependency>

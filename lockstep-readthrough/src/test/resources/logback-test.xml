@@ -5,7 +5,6 @@
     </encoder>
   </appender>
   <!-- Complains that a server cannot be stopped which a test has killed. -->
-  <logger name="io.zonky.test.db.postgres.embedded.EmbeddedPostgres" level="OFF"/>
   <root level="WARN">
     <appender-ref ref="OUT"/>
   </root>

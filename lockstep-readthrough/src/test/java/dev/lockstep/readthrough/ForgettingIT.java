@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
 import static org.awaitility.Awaitility.await;
 
+import dev.lockstep.localdatabase.LocalDatabase;
 import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.DriverManager;
@@ -22,7 +23,7 @@ class ForgettingIT {
 
     @Test
     void theGateDoesNotCountAfterACrashAndIsNotReadFromAReplica() throws Exception {
-        try (TestServer server = TestDatabase.newServer()) {
+        try (LocalDatabase server = TestDatabase.newServer()) {
             String url = server.url(server.isMysql() ? "mysql" : "postgres");
             Database database = migrated(url);
             GateTable gate = new GateTable(database);
@@ -79,8 +80,8 @@ class ForgettingIT {
     @Test
     void theGateDoesNotCountOnAReplicaThatTakesOver() throws Exception {
         assumeThat(TestDatabase.program()).as("MariaDB or MySQL").isNotEmpty();
-        try (TestServer primary = TestDatabase.newServer("--server-id=1", "--log-bin");
-                TestServer replica = TestDatabase.newServer("--server-id=2", "--log-bin")) {
+        try (LocalDatabase primary = TestDatabase.newServer("--server-id=1", "--log-bin");
+                LocalDatabase replica = TestDatabase.newServer("--server-id=2", "--log-bin")) {
             replica.follow(primary);
             TestDatabase.runAt(primary.url(""), "create database shop");
             GateTable gate = new GateTable(migrated(primary.url("shop")));
@@ -101,7 +102,7 @@ class ForgettingIT {
         }
     }
 
-    private static int rows(TestServer server, String table) throws SQLException {
+    private static int rows(LocalDatabase server, String table) throws SQLException {
         try (Connection connection = DriverManager.getConnection(server.url("shop"));
                 ResultSet row = connection.createStatement().executeQuery("select count(*) from " + table)) {
             row.next();

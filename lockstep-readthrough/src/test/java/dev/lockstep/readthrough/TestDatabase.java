@@ -2,6 +2,7 @@ package dev.lockstep.readthrough;
 
 import com.zaxxer.hikari.HikariConfig;
 import com.zaxxer.hikari.HikariDataSource;
+import dev.lockstep.localdatabase.LocalDatabase;
 import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.DriverManager;
@@ -21,7 +22,7 @@ import java.util.stream.Stream;
 public final class TestDatabase {
 
     private static final AtomicInteger NUMBER = new AtomicInteger();
-    private static TestServer server;
+    private static LocalDatabase server;
 
     final Database kind;
     private final String url;
@@ -53,13 +54,13 @@ public final class TestDatabase {
     }
 
     /** @param options for MariaDB or MySQL */
-    static TestServer newServer(String... options) {
+    static LocalDatabase newServer(String... options) {
         return program().isEmpty()
-                ? TestServer.postgresql()
-                : TestServer.of(Path.of(program()).toAbsolutePath(), options);
+                ? LocalDatabase.postgresql()
+                : LocalDatabase.of(Path.of(program()).toAbsolutePath(), options);
     }
 
-    private static synchronized TestServer server() {
+    private static synchronized LocalDatabase server() {
         if (server == null) {
             server = newServer();
             Runtime.getRuntime().addShutdownHook(new Thread(server::close));
@@ -73,7 +74,7 @@ public final class TestDatabase {
 
     /** The address of a new database without any tables, on the server that all tests of this JVM share. */
     public static String emptyOnServer() {
-        TestServer server = server();
+        LocalDatabase server = server();
         String name = "test" + NUMBER.incrementAndGet();
         runAt(server.url(server.isMysql() ? "" : "postgres"), "create database " + name);
         return server.url(name);

@@ -1,0 +1,78 @@
+package dev.lockstep.localdatabase;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.net.ServerSocket;
+import java.net.Socket;
+import java.util.function.IntSupplier;
+
+/** A port that leads each new connection to the server of the moment and leaves open ones alone, as a name in DNS does. */
+final class Address implements AutoCloseable {
+
+    private static final int BACKLOG = 512;
+
+    private final ServerSocket listener;
+    private final IntSupplier target;
+
+    Address(IntSupplier target) {
+        this.target = target;
+        try {
+            listener = new ServerSocket(0, BACKLOG, Home.loopback(0).getAddress());
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        inBackground(this::accept);
+    }
+
+    int port() {
+        return listener.getLocalPort();
+    }
+
+    private void accept() {
+        while (!listener.isClosed()) {
+            try {
+                Socket caller = listener.accept();
+                inBackground(() -> relay(caller));
+            } catch (IOException e) {
+                // closed, or the caller has given up
+            }
+        }
+    }
+
+    private void relay(Socket caller) {
+        try (caller;
+                Socket server = new Socket()) {
+            server.connect(Home.loopback(target.getAsInt()));
+            server.setTcpNoDelay(true);
+            caller.setTcpNoDelay(true);
+            inBackground(() -> copy(caller, server));
+            copy(server, caller);
+        } catch (IOException e) {
+            // the server is down, and the caller sees its connection end
+        }
+    }
+
+    private static void copy(Socket from, Socket to) {
+        try (to) {
+            from.getInputStream().transferTo(to.getOutputStream());
+        } catch (IOException e) {
+            // one side is gone, and the other sees its connection end
+        }
+    }
+
+    private static void inBackground(Runnable work) {
+        Thread thread = new Thread(work, "lockstep-database-address");
+        thread.setDaemon(true);
+        thread.start();
+    }
+
+    /** Open connections end with their servers. */
+    @Override
+    public void close() {
+        try {
+            listener.close();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+}

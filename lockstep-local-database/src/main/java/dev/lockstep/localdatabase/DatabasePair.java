@@ -1,0 +1,160 @@
+package dev.lockstep.localdatabase;
+
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.function.Consumer;
+
+/**
+ * A primary and its replica behind one stable address, with the faults that a database has in operation.
+ *
+ * <p>The replica follows two seconds behind. The application's user owns one database and has no rights on the server, so a replica
+ * refuses its writes. Each fault may be repeated, and returns when the address accepts writes again. One thread at a time may cause
+ * faults.
+ */
+public final class DatabasePair implements AutoCloseable {
+
+    /** The name of the application's database. */
+    public static final String DATABASE = "app";
+    /** The application's user, which has no password. */
+    public static final String USER = "app";
+
+    private static final Duration LAG = Duration.ofSeconds(2);
+
+    private final List<Runnable> ends = new ArrayList<>();
+    private final Address address;
+    private volatile LocalDatabase primary;
+    private volatile LocalDatabase replica;
+    private int port;
+
+    private DatabasePair(LocalDatabase first, LocalDatabase second) {
+        primary = first;
+        replica = second;
+        address = new Address(() -> primary.port());
+        port = address.port();
+        ends.addAll(List.of(address::close, second::close, first::close));
+    }
+
+    /** Starts two servers of PostgreSQL, with settings such as {@code max_connections=20}. */
+    public static DatabasePair postgresql(String... settings) {
+        PostgresServer first = new PostgresServer(null, List.of(settings));
+        return new DatabasePair(first, new PostgresServer(first, List.of(settings))).after(DatabasePair::start);
+    }
+
+    /** Starts two servers of MariaDB or MySQL; see {@link LocalDatabase#of}. */
+    public static DatabasePair of(Path program, String... options) {
+        return new DatabasePair(mysql(program, 1, options), mysql(program, 2, options)).after(DatabasePair::start);
+    }
+
+    /**
+     * Starts two servers of PostgreSQL behind Pgpool-II, which sends all that it may to the replica, and takes 64 connections.
+     *
+     * @param program as {@code .ci/servers DIR pgpool-4} unpacks it
+     * @param settings more lines of {@code pgpool.conf}, such as {@code disable_load_balance_on_write = off}
+     */
+    public static DatabasePair behindPgpool(Path program, String... settings) {
+        if (!Files.isRegularFile(program) || !Files.isExecutable(program)) {
+            throw new IllegalArgumentException(program + " is no program, expected Pgpool-II."
+                    + " Run `.ci/servers DIR pgpool-4`, and give the path that it prints.");
+        }
+        return postgresql().after(pair -> pair.startPgpool(program, List.of(settings)));
+    }
+
+    private static LocalDatabase mysql(Path program, int id, String... options) {
+        List<String> all = new ArrayList<>(List.of("--server-id=" + id, "--log-bin=log", "--binlog-format=row"));
+        all.addAll(List.of(options));
+        return MysqlServer.at(program, all);
+    }
+
+    private DatabasePair after(Consumer<DatabasePair> step) {
+        try {
+            step.accept(this);
+            return this;
+        } catch (RuntimeException | Error e) {
+            close();
+            throw e;
+        }
+    }
+
+    private void start() {
+        primary.install();
+        replica.home.run(List.of("cp", "-a", primary.home.file("data").toString(), "data"));
+        primary.start();
+        replica.follow(primary);
+        primary.create(DATABASE, USER);
+        awaitReplica();
+    }
+
+    private void startPgpool(Path program, List<String> settings) {
+        Address ofReplica = new Address(() -> replica.port());
+        ends.add(0, ofReplica::close);
+        Home home = new Home("QUIT");
+        ends.add(0, home::close);
+        port = home.port();
+        home.serve(Pgpool.command(program, home, address, ofReplica, settings), url());
+    }
+
+    /** The application's JDBC address, with its user. It never changes. */
+    public String url() {
+        return primary.url(port, DATABASE, USER);
+    }
+
+    /** The server that accepts writes now. */
+    public LocalDatabase primary() {
+        return primary;
+    }
+
+    /** The server that follows now. */
+    public LocalDatabase replica() {
+        return replica;
+    }
+
+    /** Runs statements on the primary as the application's user, and waits until the replica has their effects. */
+    public void run(String... statements) {
+        Sql.run(primary.url(DATABASE, USER), statements);
+        awaitReplica();
+    }
+
+    /** Lets the replica apply all commits so far; later ones lag again. Fails if replication has stopped. */
+    public void awaitReplica() {
+        replica.lag(Duration.ZERO);
+        replica.catchUp(primary);
+        replica.lag(LAG);
+    }
+
+    /** Ends all connections of the application, on both servers. */
+    public void endConnections() {
+        replica.endConnections(USER);
+        primary.endConnections(USER);
+    }
+
+    /** Crashes the primary and starts it again. It loses no commit. */
+    public void restart() {
+        primary.crash();
+        primary.start();
+    }
+
+    /**
+     * A planned switchover: the replica gets every commit, then it is promoted, and the old primary follows it two seconds behind.
+     * MariaDB and MySQL keep the open connections to the old primary. PostgreSQL must restart to become a replica.
+     */
+    public void switchOver() {
+        LocalDatabase old = primary;
+        LocalDatabase next = replica;
+        next.lag(Duration.ZERO);
+        next.catchUp(old);
+        old.handOver(next);
+        next.takeOver();
+        old.follow(next);
+        old.lag(LAG);
+        replica = old;
+        primary = next;
+    }
+
+    @Override
+    public void close() {
+        ends.forEach(Runnable::run);
+    }
+}

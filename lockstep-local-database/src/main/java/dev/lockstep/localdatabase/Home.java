@@ -1,0 +1,195 @@
+package dev.lockstep.localdatabase;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.File;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
+import java.io.UncheckedIOException;
+import java.lang.ProcessBuilder.Redirect;
+import java.net.InetSocketAddress;
+import java.net.Socket;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The folder, the port and the processes of one server, which all end when it is closed or this JVM dies.
+ *
+ * <p>A shell beside the JVM reads a pipe from it. When the pipe ends, the shell ends every process whose standard error is the log
+ * in the folder, and removes the folder. Children inherit that mark, and a stranger that only names the folder does not have it.
+ */
+final class Home implements AutoCloseable {
+
+    private static final String CARETAKER = """
+            trap '' INT TERM HUP
+            signal=$1
+            read -r folder || exit
+            while read -r line; do :; done
+            missed=0
+            rounds=0
+            while [ $missed -lt 2 ]; do # a process may have been about to start
+              missed=$((missed + 1))
+              for process in /proc/[0-9]*; do
+                if [ "$process/fd/2" -ef "$folder/log" ]; then
+                  kill -s $signal "${process#/proc/}"
+                  missed=0
+                fi
+              done
+              rounds=$((rounds + 1))
+              if [ $rounds -lt 40 ]; then signal=0; else signal=KILL; fi
+              sleep 0.05
+            done
+            rm -rf -- "$folder"
+            """;
+
+    private static final Duration PATIENCE = Duration.ofSeconds(60);
+    private static final int LOG_TAIL = 2000;
+
+    private final Path folder;
+    private final Process caretaker;
+    /** Bound but never listening: the server can listen beside it, and no stranger gets the port while the server is down. */
+    private final Socket port = new Socket();
+
+    /** @param signal ends the processes at once, but lets them release shared memory if they have any */
+    Home(String signal) {
+        try {
+            caretaker = new ProcessBuilder("setsid", "sh", "-c", CARETAKER, "lockstep-caretaker", signal)
+                    .directory(new File("/"))
+                    .redirectOutput(Redirect.DISCARD)
+                    .redirectError(Redirect.DISCARD)
+                    .start();
+            folder = Files.createTempDirectory("lockstep-database-").toAbsolutePath();
+            OutputStream pipe = caretaker.getOutputStream();
+            pipe.write((folder + "\n").getBytes(UTF_8));
+            pipe.flush();
+            port.bind(loopback(0));
+            port.setReuseAddress(true);
+        } catch (IOException e) {
+            throw new UncheckedIOException("No folder, port or shell for a database; it needs Linux here", e);
+        }
+    }
+
+    @SuppressWarnings("AddressSelection") // the servers listen on this address alone
+    static InetSocketAddress loopback(int port) {
+        return new InetSocketAddress("127.0.0.1", port);
+    }
+
+    int port() {
+        return port.getLocalPort();
+    }
+
+    Path file(String name) {
+        return folder.resolve(name);
+    }
+
+    Path write(String name, String text) {
+        try {
+            return Files.writeString(file(name), text);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    /** In a session of its own, so that Ctrl-C reaches only the JVM. */
+    Process start(List<String> command) {
+        ProcessBuilder builder = new ProcessBuilder("setsid");
+        builder.command().addAll(command);
+        try {
+            return builder.directory(folder.toFile())
+                    .redirectErrorStream(true)
+                    .redirectOutput(Redirect.appendTo(file("log").toFile()))
+                    .start();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    void run(List<String> command) {
+        run(command, InputStream.nullInputStream());
+    }
+
+    void run(List<String> command, InputStream input) {
+        Process process = start(command);
+        try (OutputStream pipe = process.getOutputStream()) {
+            input.transferTo(pipe);
+        } catch (IOException e) {
+            throw failure(command + " did not take its input", e);
+        }
+        await("the end of " + command, () -> !process.isAlive());
+        if (process.exitValue() != 0) {
+            throw failure(command + " ended with " + process.exitValue() + ", expected 0", null);
+        }
+    }
+
+    void end(Process server, String signal) {
+        if (server.isAlive()) {
+            run(List.of("sh", "-c", "kill -s " + signal + " " + server.pid()));
+            await("the end of the server", () -> !server.isAlive());
+        }
+    }
+
+    /** Starts a server, and returns when it answers at this address. */
+    Process serve(List<String> command, String url) {
+        Process server = start(command);
+        await("an answer at " + url, () -> {
+            if (!server.isAlive()) {
+                throw failure(command + " ended with " + server.exitValue() + " before it answered", null);
+            }
+            return !Sql.rows(url, "select 1").isEmpty();
+        });
+        return server;
+    }
+
+    /** What a caller waits for; an SQLException means "not yet". */
+    interface Condition {
+        boolean holds() throws SQLException;
+    }
+
+    void await(String what, Condition condition) {
+        long begin = System.nanoTime();
+        SQLException last = null;
+        while (System.nanoTime() - begin < PATIENCE.toNanos()) {
+            try {
+                Thread.sleep(20);
+                if (condition.holds()) {
+                    return;
+                }
+            } catch (SQLException e) {
+                last = e;
+            } catch (InterruptedException e) {
+                Thread.currentThread().interrupt();
+                throw new IllegalStateException("Interrupted while waiting for " + what, e);
+            }
+        }
+        throw failure("Waited " + PATIENCE.toSeconds() + " s for " + what, last);
+    }
+
+    IllegalStateException failure(String what, @Nullable Exception cause) {
+        String log;
+        try {
+            log = new String(Files.readAllBytes(file("log")), UTF_8);
+        } catch (IOException e) {
+            log = e.toString();
+        }
+        return new IllegalStateException(
+                what + ". The server's log ends with:\n" + log.substring(Math.max(0, log.length() - LOG_TAIL)), cause);
+    }
+
+    @Override
+    public void close() {
+        try (port) {
+            caretaker.getOutputStream().close();
+            caretaker.waitFor(PATIENCE.toSeconds(), TimeUnit.SECONDS);
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt(); // the shell finishes without us
+        }
+    }
+}

@@ -1,0 +1,115 @@
+package dev.lockstep.localdatabase;
+
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+
+/**
+ * One database server on 127.0.0.1: PostgreSQL, which comes along, or MariaDB or MySQL by its program.
+ *
+ * <p>It leaves nothing behind when it is closed or this JVM dies. The caller brings the JDBC driver of MariaDB or MySQL. Commits
+ * survive a crash of the server, but not of the machine. One thread at a time may cause faults.
+ */
+public abstract sealed class LocalDatabase implements AutoCloseable permits PostgresServer, MysqlServer {
+
+    final Home home;
+
+    LocalDatabase(Home home) {
+        this.home = home;
+    }
+
+    /** Starts PostgreSQL, with settings such as {@code max_connections=20}. */
+    public static LocalDatabase postgresql(String... settings) {
+        return started(new PostgresServer(null, List.of(settings)));
+    }
+
+    /** Starts MariaDB or MySQL, as {@code .ci/servers} unpacks them, with options such as {@code --log-bin}. */
+    public static LocalDatabase of(Path program, String... options) {
+        return started(MysqlServer.at(program, List.of(options)));
+    }
+
+    private static LocalDatabase started(LocalDatabase server) {
+        try {
+            server.install();
+            server.start();
+            return server;
+        } catch (RuntimeException | Error e) {
+            server.close();
+            throw e;
+        }
+    }
+
+    /** Whether it is MariaDB or MySQL. */
+    public boolean isMysql() {
+        return this instanceof MysqlServer;
+    }
+
+    /** Its port, which stays the same over restarts. */
+    public int port() {
+        return home.port();
+    }
+
+    /** The JDBC address of one of its databases, for the user that may do everything. An empty name is always valid. */
+    public String url(String database) {
+        return url(database, isMysql() ? "root" : "postgres");
+    }
+
+    /** The JDBC address of one of its databases, for a user without a password. */
+    public String url(String database, String user) {
+        return url(port(), database, user);
+    }
+
+    String url(int port, String database, String user) {
+        return "jdbc:" + scheme() + "://127.0.0.1:" + port + "/" + database + "?user=" + user;
+    }
+
+    List<List<String>> run(String... statements) {
+        return Sql.run(url(""), statements);
+    }
+
+    /** Starts it again, on the data that it had. */
+    public abstract void start();
+
+    /** Ends it in order; returns when it has ended. */
+    public abstract void stop();
+
+    /** Ends it so that it can write nothing more; returns when it has ended. */
+    public abstract void crash();
+
+    /** Ends all connections of a user, as an administrator does. */
+    public abstract void endConnections(String user);
+
+    /**
+     * Makes it a replica. MariaDB and MySQL get what the primary commits from now on, and both servers need {@code --log-bin} and a
+     * {@code --server-id} of their own. PostgreSQL can follow only the other server of a {@link DatabasePair}.
+     */
+    public abstract void follow(LocalDatabase primary);
+
+    /** Makes a replica a primary. */
+    public abstract void takeOver();
+
+    /** Makes it a replica that follows no server. MariaDB and MySQL keep their connections. */
+    public abstract void demote();
+
+    abstract String scheme();
+
+    /** Makes the folder {@code data}. */
+    abstract void install();
+
+    /** Makes a database, and a user that has all rights in it and none on the server. */
+    abstract void create(String database, String user);
+
+    /** Lets a replica apply each commit so much later. */
+    abstract void lag(Duration lag);
+
+    /** Waits until a replica has applied what its primary has committed so far. */
+    abstract void catchUp(LocalDatabase primary);
+
+    /** Refuses further commits, and returns when the replica has got all earlier ones. */
+    abstract void handOver(LocalDatabase replica);
+
+    @Override
+    public void close() {
+        home.close();
+    }
+}

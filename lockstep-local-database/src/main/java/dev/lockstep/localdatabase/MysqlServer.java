@@ -1,0 +1,212 @@
+package dev.lockstep.localdatabase;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.sql.Connection;
+import java.sql.DriverManager;
+import java.sql.ResultSet;
+import java.sql.SQLException;
+import java.sql.Statement;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/** MariaDB or MySQL, whichever its program is. */
+final class MysqlServer extends LocalDatabase {
+
+    private static final int NO_SUCH_CONNECTION = 1094;
+
+    private final Path program;
+    private final List<String> options;
+    private final boolean mariaDb;
+    private @Nullable Process process;
+
+    private MysqlServer(Path program, List<String> options, boolean mariaDb) {
+        super(new Home("KILL"));
+        this.program = program;
+        this.options = options;
+        this.mariaDb = mariaDb;
+    }
+
+    static MysqlServer at(Path program, List<String> options) {
+        if (!Files.isExecutable(program) || !Files.isDirectory(program.resolveSibling("root"))) {
+            throw new IllegalArgumentException(program + " is no server that .ci/servers has unpacked."
+                    + " Run `.ci/servers DIR mariadb-10.11`, and give the path that it prints.");
+        }
+        boolean mariaDb = program.toFile().getName().startsWith("mariadb");
+        try {
+            DriverManager.getDriver(mariaDb ? "jdbc:mariadb://127.0.0.1/" : "jdbc:mysql://127.0.0.1/");
+        } catch (SQLException e) {
+            throw new IllegalArgumentException(
+                    "No JDBC driver for " + program + ". Add the jar of "
+                            + (mariaDb ? "org.mariadb.jdbc:mariadb-java-client." : "com.mysql:mysql-connector-j."),
+                    e);
+        }
+        return new MysqlServer(program.toAbsolutePath(), options, mariaDb);
+    }
+
+    @Override
+    String scheme() {
+        return mariaDb ? "mariadb" : "mysql";
+    }
+
+    @Override
+    void install() {
+        try {
+            if (mariaDb) {
+                Files.createDirectory(home.file("data"));
+                StringBuilder sql = new StringBuilder("create database mysql;\nuse mysql;\n");
+                for (String script : List.of("system_tables", "performance_tables", "system_tables_data")) {
+                    sql.append(
+                            Files.readString(program.resolveSibling("root/usr/share/mysql/mysql_" + script + ".sql")));
+                }
+                home.run(
+                        command("--bootstrap"),
+                        new ByteArrayInputStream(sql.toString().getBytes(UTF_8)));
+            } else {
+                home.run(command("--initialize-insecure"));
+                Files.delete(home.file("data/auto.cnf")); // a copy of the data must get a UUID of its own
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+    }
+
+    private List<String> command(String... arguments) {
+        List<String> command = new ArrayList<>(List.of(
+                program.toString(),
+                "--user=" + System.getProperty("user.name"),
+                "--datadir=" + home.file("data"),
+                "--tmpdir=" + home.file(""), // at its start a server removes the temporary tables that it finds there
+                "--innodb-flush-log-at-trx-commit=2",
+                "--sync-binlog=0"));
+        if (mariaDb) {
+            command.addAll(List.of("--innodb-log-file-size=16M", "--debug-no-sync"));
+        }
+        command.addAll(List.of(arguments));
+        return command;
+    }
+
+    @Override
+    public void start() {
+        List<String> command = command(
+                "--port=" + port(),
+                "--bind-address=127.0.0.1",
+                "--socket=" + home.file("socket"),
+                "--pid-file=" + home.file("pid"),
+                "--secure-file-priv=" + home.file(""), // Debian's MySQL wants one that only an installation makes
+                "--loose-mysqlx=OFF");
+        command.addAll(options);
+        process = home.serve(command, url(""));
+    }
+
+    @Override
+    public void stop() {
+        home.end(Objects.requireNonNull(process), "TERM");
+    }
+
+    @Override
+    public void crash() {
+        home.end(Objects.requireNonNull(process), "KILL");
+    }
+
+    @Override
+    void create(String database, String user) {
+        String account = user + "@localhost";
+        run("create database " + database, "create user " + account, "grant all on " + database + ".* to " + account);
+    }
+
+    @Override
+    public void endConnections(String user) {
+        try (Connection connection = DriverManager.getConnection(url(""));
+                Statement list = connection.createStatement();
+                Statement kill = connection.createStatement();
+                ResultSet ids = list.executeQuery("select id from information_schema.processlist"
+                        + " where id <> connection_id() and user = '" + user + "'")) {
+            while (ids.next()) {
+                try {
+                    kill.execute("kill " + ids.getLong(1));
+                } catch (SQLException e) {
+                    if (e.getErrorCode() != NO_SUCH_CONNECTION) {
+                        throw e;
+                    }
+                }
+            }
+        } catch (SQLException e) {
+            throw home.failure("Cannot end the connections of " + user, e);
+        }
+    }
+
+    @Override
+    public void follow(LocalDatabase primary) {
+        if (process == null) {
+            start();
+        }
+        demote();
+        List<String> position = positionOf(primary);
+        run(
+                spelled("change master to master_host = '127.0.0.1', master_user = 'root', master_connect_retry = 1,"
+                                        + " master_port = %d, master_log_file = '%s', master_log_pos = %s")
+                                .formatted(primary.port(), position.get(0), position.get(1))
+                        + (mariaDb ? ", master_use_gtid = no" : ", get_source_public_key = 1"),
+                "start replica");
+    }
+
+    /** File and offset of its binary log. */
+    private List<String> positionOf(LocalDatabase primary) {
+        List<List<String>> status = primary.run(mariaDb ? "show master status" : "show binary log status");
+        if (status.isEmpty()) {
+            throw new IllegalArgumentException("The primary has no binary log. Start it with --log-bin.");
+        }
+        return status.get(0);
+    }
+
+    private String spelled(String forMariaDb) {
+        return mariaDb
+                ? forMariaDb
+                : forMariaDb
+                        .replace("change master", "change replication source")
+                        .replace("master_", "source_");
+    }
+
+    @Override
+    public void takeOver() {
+        run("stop replica", "reset replica all", "set global read_only = 0");
+    }
+
+    @Override
+    public void demote() {
+        // In short tries: it waits for running statements, which may wait for a transaction that it holds up itself.
+        String limit = mariaDb ? "set max_statement_time = 0.2" : "set lock_wait_timeout = 1";
+        home.await(
+                "read_only",
+                () -> Sql.rows(url(""), limit, "set global read_only = 1").isEmpty());
+    }
+
+    @Override
+    void lag(Duration lag) {
+        run("stop replica", spelled("change master to master_delay = " + lag.toSeconds()), "start replica");
+    }
+
+    @Override
+    void catchUp(LocalDatabase primary) {
+        List<String> position = positionOf(primary);
+        String wait = spelled("select master_pos_wait('%s', %s, 60) >= 0").formatted(position.get(0), position.get(1));
+        if (!run(wait).get(0).get(0).equals("1")) {
+            throw home.failure("The replica has stopped, or has not reached " + position + " in 60 s", null);
+        }
+    }
+
+    @Override
+    void handOver(LocalDatabase replica) {
+        demote();
+        replica.catchUp(this);
+    }
+}

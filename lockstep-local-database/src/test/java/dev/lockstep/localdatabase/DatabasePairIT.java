@@ -1,0 +1,62 @@
+package dev.lockstep.localdatabase;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import java.nio.file.Path;
+import java.sql.Connection;
+import java.sql.DriverManager;
+import java.sql.SQLException;
+import java.util.List;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** On PostgreSQL, or on what {@code -Dlockstep.database-bin} or {@code -Dlockstep.pgpool-bin} names. */
+@Tag("long")
+class DatabasePairIT {
+
+    private static final String PROGRAM = System.getProperty("lockstep.database-bin", "");
+    private static final String PGPOOL = System.getProperty("lockstep.pgpool-bin", "");
+
+    private static DatabasePair start() {
+        if (!PGPOOL.isEmpty()) {
+            return DatabasePair.behindPgpool(Path.of(PGPOOL));
+        }
+        return PROGRAM.isEmpty() ? DatabasePair.postgresql() : DatabasePair.of(Path.of(PROGRAM));
+    }
+
+    @Test
+    void eachFaultHitsOpenConnectionsAndLosesNoCommit() throws SQLException {
+        Path folder;
+        try (DatabasePair pair = start()) {
+            folder = pair.primary().home.file("");
+            pair.run("create table item (id int primary key)");
+            List<Runnable> faults =
+                    List.of(pair::switchOver, pair::endConnections, pair::restart, pair::switchOver, pair::switchOver);
+            for (int i = 0; i < faults.size(); i++) {
+                LocalDatabase before = pair.primary();
+                try (Connection open = DriverManager.getConnection(pair.url())) {
+                    open.createStatement().execute("insert into item values (" + i + ")");
+                    assertThat(count(pair.replica())).as("the replica lags").isLessThan(i + 1);
+                    faults.get(i).run();
+                    assertThatThrownBy(() -> open.createStatement().execute("insert into item values (-1)"))
+                            .isInstanceOf(SQLException.class);
+                    assertThat(open.isValid(5)).isEqualTo(before.isMysql() && before == pair.replica());
+                }
+                assertThat(count(pair.primary())).isEqualTo(i + 1);
+            }
+            pair.run("delete from item");
+            assertThat(count(pair.replica())).isZero();
+            if (!PGPOOL.isEmpty()) {
+                assertThat(Sql.run(pair.url(), "select current_setting('port')"))
+                        .containsExactly(List.of("" + pair.replica().port()));
+            }
+        }
+        assertThat(folder).doesNotExist();
+        assertThat(ProcessHandle.current().descendants()).isEmpty();
+    }
+
+    private static int count(LocalDatabase server) {
+        return Sql.run(server.url(DatabasePair.DATABASE), "select id from item").size();
+    }
+}
