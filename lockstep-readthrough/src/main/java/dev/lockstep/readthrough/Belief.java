@@ -42,6 +42,9 @@ record Belief(GateState gate, long askedAt, Map<String, Long> since) {
         if (asked - askedAt < 0) {
             return this;
         }
+        if (now.equals(gate)) {
+            return new Belief(gate, asked, since);
+        }
         Map<String, Long> known = new HashMap<>();
         for (int i = 0; i < now.statements().size(); i++) {
             String number = now.statements().get(i).number();

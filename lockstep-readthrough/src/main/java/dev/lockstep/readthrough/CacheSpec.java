@@ -17,10 +17,11 @@ import org.jspecify.annotations.Nullable;
 public final class CacheSpec<V> {
 
     private static final Duration MOMENT = Duration.ofMillis(1);
+    private static final Duration CLAIM = Duration.ofSeconds(5);
     private static final Duration YEAR = Duration.ofDays(365);
 
     /** How long something lasts. */
-    private record Times(Duration expiry, Duration absence, Duration claim, Duration patience, Duration ahead) {}
+    private record Times(Duration expiry, Duration absence, Duration load, Duration patience, Duration ahead) {}
 
     /** What is kept in this JVM. */
     record NearSpec(long entries, Duration lease) {}
@@ -29,12 +30,14 @@ public final class CacheSpec<V> {
     private final Agreement agreement;
     private final Times times;
     private final @Nullable NearSpec near;
+    private final boolean bypass;
 
-    private CacheSpec(ValueCodec<V> codec, Agreement agreement, Times times, @Nullable NearSpec near) {
+    private CacheSpec(ValueCodec<V> codec, Agreement agreement, Times times, @Nullable NearSpec near, boolean bypass) {
         this.codec = codec;
         this.agreement = agreement;
         this.times = times;
         this.near = near;
+        this.bypass = bypass;
     }
 
     /** Values that are written by this codec. */
@@ -42,10 +45,10 @@ public final class CacheSpec<V> {
         Times times = new Times(
                 Duration.ofHours(1),
                 Duration.ofMinutes(5),
-                Duration.ofSeconds(5),
+                Duration.ofMinutes(1),
                 Duration.ofSeconds(2),
                 Duration.ZERO);
-        return new CacheSpec<>(codec, Agreement.NEVER_OLDER, times, null);
+        return new CacheSpec<>(codec, Agreement.NEVER_OLDER, times, null, true);
     }
 
     /** Values that are written as JSON. */
@@ -55,7 +58,7 @@ public final class CacheSpec<V> {
 
     /** How far it agrees with the database; {@link Agreement#NEVER_OLDER} if not set. */
     public CacheSpec<V> agreement(Agreement choice) {
-        return new CacheSpec<>(codec, choice, times, near);
+        return new CacheSpec<>(codec, choice, times, near, bypass);
     }
 
     /**
@@ -63,18 +66,18 @@ public final class CacheSpec<V> {
      * loaded together does not expire together.
      */
     public CacheSpec<V> expiry(Duration time) {
-        return with(new Times(within("expiry", time, MOMENT), times.absence, times.claim, times.patience, times.ahead));
+        return with(new Times(within("expiry", time, MOMENT), times.absence, times.load, times.patience, times.ahead));
     }
 
     /** How long it is remembered that a key has no value, from zero to a year; 5 minutes if not set. */
     public CacheSpec<V> absence(Duration time) {
         return with(new Times(
-                times.expiry, within("absence", time, Duration.ZERO), times.claim, times.patience, times.ahead));
+                times.expiry, within("absence", time, Duration.ZERO), times.load, times.patience, times.ahead));
     }
 
     /**
-     * How long a load may take for its value to be kept, from 1 ms to a year; 5 seconds if not set. If a process dies while it
-     * loads, nobody else fills the key for so long.
+     * How long a load may take for its value to be kept, from 1 ms to a year; a minute if not set. If a process dies while it
+     * loads, nobody else fills the key for 5 seconds, or for this time if it is shorter.
      */
     public CacheSpec<V> longestLoad(Duration time) {
         return with(new Times(
@@ -87,7 +90,7 @@ public final class CacheSpec<V> {
      */
     public CacheSpec<V> waitForOthers(Duration time) {
         return with(new Times(
-                times.expiry, times.absence, times.claim, within("waitForOthers", time, Duration.ZERO), times.ahead));
+                times.expiry, times.absence, times.load, within("waitForOthers", time, Duration.ZERO), times.ahead));
     }
 
     /**
@@ -100,7 +103,7 @@ public final class CacheSpec<V> {
         return with(new Times(
                 times.expiry,
                 times.absence,
-                times.claim,
+                times.load,
                 times.patience,
                 within("refreshAhead", before, Duration.ZERO)));
     }
@@ -119,11 +122,19 @@ public final class CacheSpec<V> {
      */
     public CacheSpec<V> near(long entries, Duration lease) {
         NearCacheSpec.entries(entries).lease(lease); // refuses what no near cache can do
-        return new CacheSpec<>(codec, agreement, times, new NearSpec(entries, lease));
+        return new CacheSpec<>(codec, agreement, times, new NearSpec(entries, lease), bypass);
+    }
+
+    /**
+     * Whether a key goes past the cache for a while when the cache only makes its readers wait: when it is changed all the time, or takes
+     * longer than the {@link #longestLoad}. Yes if not set. Say no if fewer queries matter more than quick reads.
+     */
+    public CacheSpec<V> bypass(boolean allowed) {
+        return new CacheSpec<>(codec, agreement, times, near, allowed);
     }
 
     private CacheSpec<V> with(Times other) {
-        return new CacheSpec<>(codec, agreement, other, near);
+        return new CacheSpec<>(codec, agreement, other, near, bypass);
     }
 
     private static Duration within(String what, Duration time, Duration least) {
@@ -164,8 +175,17 @@ public final class CacheSpec<V> {
         return times.absence.toMillis();
     }
 
+    boolean mayBypass() {
+        return bypass;
+    }
+
+    /** How long a claim lasts unless it is renewed. */
     long claimMillis() {
-        return times.claim.toMillis();
+        return Math.min(longestLoadMillis(), CLAIM.toMillis());
+    }
+
+    long longestLoadMillis() {
+        return times.load.toMillis();
     }
 
     long patienceNanos() {
@@ -186,8 +206,9 @@ public final class CacheSpec<V> {
     @Override
     public String toString() {
         return "CacheSpec[" + agreement.id() + ", expiry " + times.expiry + ", absence " + times.absence
-                + ", longest load " + times.claim + ", waits for others " + times.patience
+                + ", longest load " + times.load + ", waits for others " + times.patience
                 + (aheadMillis() == 0 ? "" : ", refreshes " + times.ahead + " ahead")
+                + (bypass ? "" : ", no bypass")
                 + (near == null ? "" : ", near " + near.entries + " entries, lease " + near.lease) + "]";
     }
 }

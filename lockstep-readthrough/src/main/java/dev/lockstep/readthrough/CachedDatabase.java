@@ -26,7 +26,7 @@ import org.jspecify.annotations.Nullable;
  * }
  * }</pre>
  *
- * <p>For caches that are {@link Agreement#NEVER_OLDER} it keeps two connections to the database, and a thread that asks it three
+ * <p>For caches that are {@link Agreement#NEVER_OLDER} it keeps one connection to the database, and a thread that asks it three
  * times a second which Redis counts. Up to four more threads refresh values, if there are any to be refreshed.
  */
 public final class CachedDatabase implements AutoCloseable {
@@ -44,10 +44,10 @@ public final class CachedDatabase implements AutoCloseable {
     private final DataSource database;
     private final DataSource own;
     private final Sources sources;
-    private final Origins origins = new Origins(this::hasGate);
+    private final Origins origins = new Origins(this::primary);
     private final ThreadPoolExecutor refreshers = Refreshes.threads();
     private final List<Near<?, ?>> nears = new ArrayList<>();
-    private volatile @Nullable DatabaseGate gate;
+    private volatile @Nullable Transactions transactions;
 
     private CachedDatabase(Lockstep redis, DataSource database, DataSource own) {
         this.redis = redis;
@@ -63,7 +63,7 @@ public final class CachedDatabase implements AutoCloseable {
     }
 
     /**
-     * Caches of a database, whose own two connections come out of the same source.
+     * Caches of a database, whose own connection comes out of the same source.
      *
      * @param redis stays its caller's, and open for longer than this
      */
@@ -72,10 +72,9 @@ public final class CachedDatabase implements AutoCloseable {
     }
 
     /**
-     * Caches of a database whose connections are few.
+     * Caches of a database, whose own connection comes out of another source.
      *
-     * @param own where the two connections come from that this keeps: the same database, not out of the application's pool, in
-     *     which writers may hold all connections while they wait for these
+     * @param own leads to the same database; its default schema has the tables of Lockstep
      */
     public static CachedDatabase of(Lockstep redis, DataSource database, DataSource own) {
         return new CachedDatabase(redis, database, own);
@@ -84,7 +83,7 @@ public final class CachedDatabase implements AutoCloseable {
     /**
      * The SQL that makes the tables which a cache needs that is {@link Agreement#NEVER_OLDER}, for this kind of database. It may
      * run again. As files, for tools that migrate databases, the same texts are on the class path: {@code postgresql.sql}, {@code
-     * mysql.sql} (for MariaDB, too) and {@code h2.sql} in {@code dev/lockstep/readthrough}.
+     * mysql-2.sql} (for MariaDB, too) and {@code h2.sql} in {@code dev/lockstep/readthrough}.
      *
      * @throws SQLException if it cannot be reached, or is not one that this works with
      */
@@ -121,30 +120,28 @@ public final class CachedDatabase implements AutoCloseable {
         }
         spec.mustFit();
         boolean neverOlder = spec.agreement() == Agreement.NEVER_OLDER;
-        DatabaseGate guard = neverOlder ? gate() : null;
+        Transactions writers = neverOlder ? transactions() : null;
+        DatabaseGate guard = writers == null ? null : writers.gate();
         View<String, String> view = redis.primary()
                 .codec(Texts.CODEC)
                 .repairing(neverOlder ? RepairPolicy.IGNORE : RepairPolicy.INVALIDATE);
         Texts texts = new Texts(name, view.within(READ_PATIENCE), !neverOlder);
         Cells cells = new Cells(name);
-        Loads<K, V> loads = new Loads<>(
-                database, loader, spec.codec(), neverOlder ? Snapshots::mustBeNewestOfPrimary : connection -> {});
-        Parts<K, V> parts = new Parts<>(cells, spec, guard == null ? OpenGate.INSTANCE : guard, texts, loads, sources);
+        Loads<K, V> loads =
+                new Loads<>(database, loader, spec.codec(), guard == null ? null : guard.primary(), sources.clock());
+        Parts<K, V> parts = new Parts<>(cells, spec, gate(guard, cells, texts), texts, loads, sources, new Warnings());
         Refreshes<K, V> refreshes = new Refreshes<>(parts, refreshers);
-        Near<K, V> near = near(parts, refreshes);
+        Near<K, V> near = near(parts, refreshes, guard);
         Reads<K, V> reads = new Reads<>(parts, (key, payload) -> {
             refreshes.shown(key, Payload.dueAt(payload));
             if (near != null) {
                 near.keep(key);
             }
         });
-        Writer writer = guard == null
+        Writer writer = writers == null
                 ? null
                 : new Writer(
-                        guard,
-                        new Texts(name, view.within(WRITE_PATIENCE), false),
-                        sources.clock(),
-                        WRITE_PATIENCE.toNanos());
+                        writers, parts, new Texts(name, view.within(WRITE_PATIENCE), false), WRITE_PATIENCE.toNanos());
         return new ReadThrough<>(parts, reads, refreshes, near, view, writer);
     }
 
@@ -179,10 +176,19 @@ public final class CachedDatabase implements AutoCloseable {
         return older ? origins.isPublicDespiteItsAge(connection) : origins.isPublic(connection);
     }
 
-    private synchronized <K, V> @Nullable Near<K, V> near(Parts<K, V> parts, Refreshes<K, V> refreshes)
-            throws SQLException {
+    /**
+     * As {@link #mayKeepWhatWasReadBy}, for a caller that cannot see the connection of a load. Asks nobody, and so knows less: it says no
+     * behind a proxy that was seen to send reads to replicas, and for an hour after a sign that connections lead to a replica.
+     */
+    public boolean mayKeepWhatWasReadByAnyConnection() {
+        Primary primary = primary();
+        return primary == null || primary.answersAll();
+    }
+
+    private synchronized <K, V> @Nullable Near<K, V> near(
+            Parts<K, V> parts, Refreshes<K, V> refreshes, @Nullable DatabaseGate guard) throws SQLException {
         CacheSpec.NearSpec spec = parts.spec().near();
-        if (parts.gate() instanceof DatabaseGate guard) {
+        if (guard != null) {
             // Rounded up, since writers wait for whole milliseconds.
             guard.near(
                     parts.cells().lock(),
@@ -196,28 +202,37 @@ public final class CachedDatabase implements AutoCloseable {
         return near;
     }
 
-    private boolean hasGate() {
-        return gate != null;
+    private Gate gate(@Nullable DatabaseGate guard, Cells cells, Texts texts) {
+        if (guard == null) {
+            return OpenGate.INSTANCE;
+        }
+        return guard.database().isMysql() ? new Schemas(guard, cells, texts, sources) : guard;
     }
 
-    private synchronized DatabaseGate gate() throws SQLException {
-        DatabaseGate known = gate;
+    private @Nullable Primary primary() {
+        Transactions known = transactions;
+        return known == null ? null : known.gate().primary();
+    }
+
+    private synchronized Transactions transactions() throws SQLException {
+        Transactions known = transactions;
         if (known == null) {
-            known = new DatabaseGate(own, redis::topology, sources.clock(), sources.words());
-            gate = known;
+            known = new Transactions(
+                    new DatabaseGate(own, redis::topology, sources.clock(), sources.words()), sources.clock());
+            transactions = known;
         }
         return known;
     }
 
-    /** Gives back its connections. Its caches go past Redis from then on, and their writers fail. */
+    /** Gives back its connection. Its caches go past Redis from then on, and their writers fail. */
     @Override
     public synchronized void close() {
         refreshers.getQueue().clear();
         refreshers.shutdown(); // what is being loaded comes to its end
         nears.forEach(Near::close);
-        DatabaseGate known = gate;
+        Transactions known = transactions;
         if (known != null) {
-            known.close();
+            known.gate().close();
         }
     }
 }

@@ -1,9 +1,8 @@
 package dev.lockstep.readthrough;
 
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.IntStream;
 
 /**
@@ -19,7 +18,6 @@ final class Cells {
     private final String prefix;
     private final int lock;
     private final List<Cell> names;
-    private final Set<Class<?>> telling = ConcurrentHashMap.newKeySet();
 
     Cells(String cache) {
         prefix = cache + ":";
@@ -37,26 +35,25 @@ final class Cells {
      * @throws IllegalArgumentException if the key has no text by which other processes know it, too
      */
     Cell of(Object key) {
-        String text = key.toString();
-        if (!telling.contains(key.getClass())) {
-            mustTell(key, text);
-            telling.add(key.getClass());
-        }
-        return Cell.of(prefix + text);
+        return at(KeyText.of(key));
     }
 
-    /** The places of keys, in their order. */
+    Cell at(KeyText key) {
+        return Cell.of(prefix + key.name());
+    }
+
+    /** What a writer deletes: the places of keys, and those where readers of the first release keep them. */
     List<Cell> ofAll(Collection<?> keys) {
-        return keys.stream().map(this::of).toList();
-    }
-
-    private static void mustTell(Object key, String text) {
-        if (key.getClass().isArray()
-                || text.equals(key.getClass().getName() + "@" + Integer.toHexString(key.hashCode()))) {
-            throw new IllegalArgumentException("A key of type " + key.getClass().getName()
-                    + " has no text of its own: " + text + ". Expected a key whose toString() says which one it is,"
-                    + " such as a number, a String, a UUID or a record");
+        List<Cell> cells = new ArrayList<>(keys.size());
+        for (Object key : keys) {
+            KeyText text = KeyText.of(key);
+            cells.add(at(text));
+            String plain = key.toString();
+            if (!plain.equals(text.name())) {
+                cells.add(Cell.of(prefix + plain));
+            }
         }
+        return cells;
     }
 
     /** Where the name is that counts for the value in this place. */

@@ -4,8 +4,8 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.SQLTransientException;
 import java.util.ArrayList;
-import java.util.BitSet;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -87,31 +87,31 @@ public final class Changes {
 
     static void beforeCommit(Connection transaction, Map<ReadThrough<?, ?>, ? extends Collection<Cell>> changed)
             throws SQLException {
-        List<Cell> cells = new ArrayList<>();
-        BitSet caches = new BitSet(Locks.COUNT);
-        Writer writer = null;
+        Map<Integer, List<Cell>> cells = new HashMap<>();
+        List<Writer> writers = new ArrayList<>();
         for (Map.Entry<ReadThrough<?, ?>, ? extends Collection<Cell>> one : changed.entrySet()) {
             ReadThrough<?, ?> cache = one.getKey();
             Writer its = cache.writer();
             if (its == null || one.getValue().isEmpty()) {
                 continue;
             }
-            if (writer != null && !its.isBeside(writer)) {
+            if (!writers.isEmpty() && !its.isBeside(writers.get(0))) {
                 throw new IllegalArgumentException("These caches are not all of one CachedDatabase: " + names(changed)
                         + ". Expected those of the database whose transaction this is. Tell the others of their own");
             }
-            writer = its;
-            caches.set(cache.cells().lock());
-            cells.addAll(one.getValue());
+            writers.add(its);
+            cells.computeIfAbsent(cache.cells().lock(), any -> new ArrayList<>())
+                    .addAll(one.getValue());
             cache.countChange();
         }
-        if (writer == null) {
+        if (writers.isEmpty()) {
             return;
         }
-        BitSet locks = new BitSet(Locks.COUNT);
-        cells.forEach(cell -> locks.set(cell.lock()));
         try {
-            writer.beforeCommit(transaction, locks, Writer.bySlot(cells), caches, Names.remembered(cells));
+            for (Writer writer : writers) {
+                writer.announce();
+            }
+            writers.get(0).beforeCommit(transaction, cells);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new SQLTransientException(

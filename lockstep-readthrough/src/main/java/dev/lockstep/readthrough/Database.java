@@ -8,9 +8,7 @@ import java.io.UncheckedIOException;
 import java.lang.module.ModuleDescriptor.Version;
 import java.sql.Connection;
 import java.sql.DatabaseMetaData;
-import java.sql.ResultSet;
 import java.sql.SQLException;
-import java.sql.Statement;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
@@ -21,8 +19,8 @@ import org.jspecify.annotations.Nullable;
  */
 enum Database {
     POSTGRESQL("PostgreSQL", "postgresql.sql", "9.5"),
-    MYSQL("MySQL", "mysql.sql", "8.0.1"),
-    MARIADB("MariaDB", "mysql.sql", "10.6"),
+    MYSQL("MySQL", "mysql-2.sql", "8.0.1"),
+    MARIADB("MariaDB", "mysql-2.sql", "10.6"),
     /** Before 2.4.240, who found a lock free could still be shown what was there before the commit. */
     H2("H2", "h2.sql", "2.4.240");
 
@@ -34,6 +32,9 @@ enum Database {
             Pattern.compile("CockroachDB|TiDB|Vitess|OceanBase|SingleStore|MemSQL|-YB-", Pattern.CASE_INSENSITIVE);
 
     private static final Pattern VERSION = Pattern.compile("\\d+(\\.\\d+)*");
+
+    /** In PostgreSQL: whether each statement of this transaction sees the newest commits. */
+    static final String READ_COMMITTED = "current_setting('transaction_isolation') = 'read committed'";
 
     private final String product;
     private final String migration;
@@ -59,11 +60,7 @@ enum Database {
     }
 
     private static String version(Connection connection) throws SQLException {
-        try (Statement statement = connection.createStatement();
-                ResultSet row = statement.executeQuery("select version()")) {
-            row.next();
-            return row.getString(1).replaceFirst("^PostgreSQL ", "");
-        }
+        return Sql.text(connection, "select version()").replaceFirst("^PostgreSQL ", "");
     }
 
     static Database named(String product, String version) throws DatabaseException {
@@ -118,26 +115,68 @@ enum Database {
         };
     }
 
-    /** The same, also on a replica that would accept writes; needs the tables. True for a moment after a crash, too. */
-    String isNoPrimary() {
+    boolean isMysql() {
+        return this == MYSQL || this == MARIADB;
+    }
+
+    /**
+     * An expression in SQL that tells a server from all others; in PostgreSQL also the database, since each has its own locks. Nothing in
+     * it is volatile, so that a proxy sends it where it sends a plain read.
+     */
+    String server() {
         return switch (this) {
-            case POSTGRESQL, H2 -> onlyReads();
-            case MYSQL, MARIADB ->
-                "(" + onlyReads() + " or not exists (select 1 from lockstep_alive where server = @@server_id))";
+            case POSTGRESQL ->
+                "current_database() || ', started at ' || cast(date_part('epoch', pg_postmaster_start_time()) * 1000000 as bigint)";
+            case MYSQL, MARIADB -> "concat(@@hostname, ':', @@port, ', server_id ', @@server_id)";
+            case H2 -> "database()";
         };
+    }
+
+    /** A query for the second in which the server started; null if {@link #server} says so, or if there is no server. */
+    @Nullable
+    String start() {
+        // Both times are those of the statement's beginning, so that their difference never changes.
+        return isMysql()
+                ? "select cast(unix_timestamp() - variable_value as signed) from "
+                        + (this == MYSQL ? "performance_schema" : "information_schema")
+                        + ".global_status where variable_name = 'Uptime'"
+                : null;
+    }
+
+    /** The schema in which this connection finds the tables of Lockstep; empty if there is none. */
+    String schema(Connection own) throws SQLException {
+        return Sql.text(
+                own,
+                switch (this) {
+                    case POSTGRESQL ->
+                        "select nspname from pg_namespace n, pg_class c where n.oid = relnamespace and c.oid = to_regclass('lockstep_gate')";
+                    case MYSQL, MARIADB -> "select database()";
+                    case H2 ->
+                        "select max(table_schema) from information_schema.tables where table_schema = current_schema and lower(table_name) = 'lockstep_gate'";
+                });
+    }
+
+    /** The name by which every connection finds a table, whatever its default schema is. */
+    String table(String schema, String name) {
+        String quote = isMysql() ? "`" : "\"";
+        return schema.isEmpty() ? name : quote + schema.replace(quote, quote + quote) + quote + "." + name;
+    }
+
+    /** An expression in SQL that is true if the current transaction has written nothing. Null if the database cannot tell. */
+    @Nullable
+    String hasWrittenNothing(DatabaseMetaData told) throws SQLException {
+        // There a transaction has a number once it has written, or locked a row.
+        return this == POSTGRESQL && told.getDatabaseMajorVersion() >= 10 ? "txid_current_if_assigned() is null" : null;
     }
 
     /**
      * An expression in SQL that is true if what the current transaction reads now is what everybody would read: it has certainly
-     * written nothing, has no snapshot of its own, and is not on a replica. Null if this cannot be told.
+     * written nothing, and has no snapshot of its own. Null if this cannot be told.
      */
     @Nullable
     String showsOthersTheSame(DatabaseMetaData told) throws SQLException {
-        // There a transaction has a number once it has written, or locked a row.
-        return this == POSTGRESQL && told.getDatabaseMajorVersion() >= 10
-                ? "txid_current_if_assigned() is null and not pg_is_in_recovery()"
-                        + " and current_setting('transaction_isolation') = 'read committed'"
-                : null;
+        String nothing = hasWrittenNothing(told);
+        return nothing == null ? null : nothing + " and " + READ_COMMITTED;
     }
 
     /** Where the SQL file with the tables lies on the class path. */

@@ -8,11 +8,36 @@ import java.sql.SQLException;
  */
 public final class DatabaseException extends SQLException {
 
-    DatabaseException(String message) {
-        super(message);
+    /** The reasons on which callers act. */
+    enum Reason {
+        TABLE_MISSING,
+        RIGHT_MISSING,
+        REPLICA,
+        OTHER
     }
 
-    DatabaseException(String message, SQLException cause) {
+    private final Reason reason;
+
+    DatabaseException(String message) {
+        this(Reason.OTHER, message);
+    }
+
+    DatabaseException(Reason reason, String message) {
+        super(message);
+        this.reason = reason;
+    }
+
+    DatabaseException(Reason reason, String message, SQLException cause) {
         super(message, cause.getSQLState(), cause.getErrorCode(), cause);
+        this.reason = reason;
+    }
+
+    /** Whether a table of Lockstep or one of its rows is missing, so that {@link CachedDatabase#migration} helps. */
+    public boolean isTableMissing() {
+        return reason == Reason.TABLE_MISSING;
+    }
+
+    Reason reason() {
+        return reason;
     }
 }

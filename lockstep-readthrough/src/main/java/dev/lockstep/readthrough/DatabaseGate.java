@@ -7,10 +7,13 @@ import dev.lockstep.topology.Role;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
 import java.sql.SQLException;
+import java.sql.SQLTransientConnectionException;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Collection;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
@@ -35,18 +38,27 @@ final class DatabaseGate implements Gate, AutoCloseable {
     private final Supplier<Topology> redis;
     private final LongSupplier clock;
     private final Supplier<String> numbers;
+    private final Database database;
+    private final String schema;
+    private final Primary primary;
     private final Locks locks;
     private final GateTable table;
     private final Leases leases;
-    private final OwnConnection forGate;
-    private final OwnConnection forQuestions;
+    private final OwnConnection connection;
     private final Rounds<Boolean, Belief> readings = new Rounds<>(all -> update(Belief::gate));
     private final Rounds<BitSet, BitSet> questions = new Rounds<>(this::ask);
     private final Contest contest = new Contest();
     private final Semaphore wakeUp = new Semaphore(0);
     private final Thread thread = new Thread(this::run, "lockstep-gate");
 
+    /** For readers: from rows that count. */
     private volatile @Nullable Belief belief;
+    /** For writers: from any row. If a row does not count, all its numbers are replaced before a reader uses it. */
+    private volatile @Nullable Belief latest;
+    /** The last text that a writer has read; it stays the same for hours. */
+    private volatile Map.Entry<String, GateState> parsed = Map.entry("", GateState.NEW);
+    /** A writer was at another server that accepts writes: the database's address may lead there by now. */
+    private volatile boolean doubted;
     /** False while the thread waits for the database, and if that was in vain. */
     private volatile boolean answers = true;
 
@@ -56,7 +68,7 @@ final class DatabaseGate implements Gate, AutoCloseable {
     /**
      * Reads the gate, and names what Redis has if nobody has done so yet.
      *
-     * @param own where connections come from that are apart from the application's
+     * @param own where its connection comes from
      * @param numbers gives words that nobody was ever given
      * @throws SQLException if the database is not one that this works with, or lacks a table or a right
      */
@@ -66,24 +78,40 @@ final class DatabaseGate implements Gate, AutoCloseable {
         this.clock = clock;
         this.numbers = numbers;
         leases = new Leases(numbers);
-        forGate = new OwnConnection(own);
-        forQuestions = new OwnConnection(own);
+        connection = new OwnConnection(own);
         busyUntil = clock.getAsLong();
         try {
-            Database database = forQuestions.use(Database::of);
-            locks = new Locks(database);
+            connection.open();
+            database = connection.use(Database::of);
+            schema = connection.use(database::schema);
+            primary = new Primary(database, clock);
+            locks = new Locks(database, schema);
             table = new GateTable(database);
-            forQuestions.use(connection -> {
-                locks.mustBeThere(connection);
+            connection.use(one -> {
+                locks.mustBeThere(one);
                 return true;
             });
             update(this::decision);
+            connection.use(primary::probe);
         } catch (SQLException | RuntimeException e) {
             close();
             throw e;
         }
         thread.setDaemon(true);
         thread.start();
+    }
+
+    Database database() {
+        return database;
+    }
+
+    /** Where the tables are. */
+    String schema() {
+        return schema;
+    }
+
+    Primary primary() {
+        return primary;
     }
 
     Locks locks() {
@@ -97,10 +125,10 @@ final class DatabaseGate implements Gate, AutoCloseable {
             return known.gate();
         }
         if (!answers) {
-            return null; // who loads next would wait for a connection a second time
+            return null; // the reader would wait for a silent server, and then again for its load
         }
         try {
-            return fresh().gate();
+            return asked(readings, true).gate();
         } catch (SQLException e) {
             return null;
         }
@@ -115,25 +143,76 @@ final class DatabaseGate implements Gate, AutoCloseable {
 
     /** Has writers wait for the near caches of a cache for at least so long, or no longer for those of this process. */
     void near(int cache, int millis) throws SQLException {
-        update(known -> leases.begun(known.gate(), cache, millis));
+        mustBeOpen();
+        try {
+            update(known -> leases.begun(known.gate(), cache, millis));
+        } catch (SQLTransientConnectionException e) {
+            leases.begun(
+                    last(), cache, millis); // the thread writes it once it has a connection; near hits begin after that
+        }
     }
 
-    /** How long a writer has to wait for near caches who has just deleted a key of this cache. */
-    long nearNanos(int cache) throws SQLException {
-        Belief known = belief;
-        Belief now = known != null && known.holds(clock.getAsLong()) ? known : fresh();
-        return now.nearNanos(cache, clock.getAsLong());
+    /** How long a writer has to wait for near caches after it has deleted a key of this cache. */
+    long nearNanos(int cache) {
+        Belief known = latest();
+        long now = clock.getAsLong();
+        return known.holds(now) ? known.nearNanos(cache, now) : Lease.LONGEST.toNanos();
     }
 
     /** What this process knew last, without asking. */
     GateState last() {
-        Belief known = belief;
-        return known == null ? GateState.NEW : known.gate();
+        return latest().gate();
     }
 
-    /** What the gate says after this was called. */
+    private Belief latest() {
+        return Objects.requireNonNull(latest);
+    }
+
+    /** For a writer: what the gate says after this was called. */
     Belief fresh() throws SQLException {
-        return asked(readings, true);
+        asked(readings, true);
+        return latest();
+    }
+
+    /** A writer has read the text of the row by its own connection. Returns just that: another reading may precede its locks. */
+    Belief heard(String text, long asked) throws DatabaseException {
+        Map.Entry<String, GateState> known = parsed;
+        if (!known.getKey().equals(text)) {
+            known = Map.entry(text, parse(GateTable.unmarked(text)));
+            parsed = known;
+        }
+        synchronized (this) {
+            Belief before = latest();
+            long now = clock.getAsLong();
+            latest = before.told(known.getValue(), asked, now);
+            return before.told(known.getValue(), before.askedAt(), now);
+        }
+    }
+
+    void mustBeOpen() throws SQLException {
+        if (closed) {
+            throw new SQLException("The CachedDatabase is closed");
+        }
+    }
+
+    /** Refuses a writer whose locks are on another server, or in another database, where no reader asks for them. */
+    void mustBeAt(String server) throws DatabaseException {
+        if (server.equals(primary.server())) {
+            return;
+        }
+        try {
+            fresh();
+        } catch (SQLException e) {
+            return; // the primary is changing, and the writer has found the new one first
+        }
+        if (!server.equals(primary.server())) {
+            doubted = true;
+            throw new DatabaseException(
+                    "This connection leads to another database (" + server + ") than the cache's own ("
+                            + primary.server()
+                            + "), so that readers would not see its locks. Expected the connection of the transaction that"
+                            + " changes the cached rows. Roll back, and pass that one.");
+        }
     }
 
     @Override
@@ -147,10 +226,18 @@ final class DatabaseGate implements Gate, AutoCloseable {
         }
     }
 
-    private static <Q, A> A asked(Rounds<Q, A> rounds, Q question) throws SQLException {
+    /** Which locks are free in the table of another schema. */
+    BitSet freeIn(String other, BitSet wanted) throws SQLException {
+        return connection.use(own -> new Locks(database, other).free(own, wanted));
+    }
+
+    private <Q, A> A asked(Rounds<Q, A> rounds, Q question) throws SQLException {
         try {
             return rounds.ask(question);
         } catch (SQLException | RuntimeException e) {
+            if (answers) {
+                notice(); // so that the thread opens a connection now
+            }
             throw e;
         } catch (Exception e) {
             throw new IllegalStateException(e);
@@ -160,7 +247,7 @@ final class DatabaseGate implements Gate, AutoCloseable {
     private BitSet ask(List<BitSet> wanted) throws SQLException {
         BitSet all = new BitSet(Locks.COUNT);
         wanted.forEach(all::or);
-        return forQuestions.use(own -> locks.free(own, all));
+        return connection.use(own -> locks.free(own, all));
     }
 
     /** Closes the gate for writers who cannot reach the primaries of these slots. */
@@ -188,10 +275,11 @@ final class DatabaseGate implements Gate, AutoCloseable {
 
     /** Reads the row, changes it if it has to be changed, and so on until it is as it should be. */
     private Belief update(Function<Belief, GateState> decision) throws SQLException {
-        return forGate.use(own -> {
+        return connection.use(own -> {
             while (true) {
                 long asked = clock.getAsLong();
                 GateRow row = table.read(own);
+                primary.isAt(table.server());
                 GateState state = parse(row.state());
                 if (!row.counts()) {
                     table.change(own, row, anew(state).text());
@@ -223,6 +311,7 @@ final class DatabaseGate implements Gate, AutoCloseable {
                 ? Belief.first(state, asked, old ? asked - Belief.LASTS : now)
                 : before.told(state, asked, now);
         belief = after;
+        latest = before == null ? after : latest().told(state, asked, now);
         return after;
     }
 
@@ -244,7 +333,7 @@ final class DatabaseGate implements Gate, AutoCloseable {
         for (Sight sight : sights()) {
             state = state.named(sight.slots(), sight.history(), numbers.get());
         }
-        return state;
+        return old.equals(GateState.NEW) || old.allowsRenamedKeys() ? state.with(Lease.NO_FIRST_RELEASE) : state;
     }
 
     private List<Sight> sights() {
@@ -266,12 +355,21 @@ final class DatabaseGate implements Gate, AutoCloseable {
         while (!closed) {
             answers = false;
             try {
+                if (doubted) {
+                    doubted = false;
+                    connection.discard();
+                }
+                boolean opened = connection.open();
                 update(this::decision);
+                if (opened) {
+                    connection.use(primary::probe);
+                }
                 answers = true;
                 failed = false;
             } catch (SQLException | RuntimeException e) {
                 if (!failed && !closed) {
                     log.warn("The gate cannot be read, so that reads go past the cache: {}", e.getMessage());
+                    notice(); // the pool may have more connections that are dead, or lead to a demoted primary
                 }
                 failed = true;
             }
@@ -294,14 +392,13 @@ final class DatabaseGate implements Gate, AutoCloseable {
     public void close() {
         closed = true;
         wakeUp.release();
-        if (!leases.isEmpty() && forGate.isOpen()) { // else nobody knows how long that would take
+        if (!leases.isEmpty()) {
             try {
                 update(known -> leases.ended(known.gate()));
             } catch (SQLException | RuntimeException e) {
                 log.debug("Writers go on to wait for near caches that are gone", e); // until the cache is made again
             }
         }
-        forGate.close();
-        forQuestions.close();
+        connection.close();
     }
 }

@@ -164,6 +164,11 @@ record GateState(List<Statement> statements, List<Lease> leases) {
         return null;
     }
 
+    /** Whether every writer knows today's names of keys. */
+    boolean allowsRenamedKeys() {
+        return leases.contains(Lease.NO_FIRST_RELEASE);
+    }
+
     /** How long the lease of a cache is; 0 if it has none. */
     int millis(int cache) {
         Lease lease = lease(cache);

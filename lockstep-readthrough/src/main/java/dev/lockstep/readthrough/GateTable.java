@@ -1,47 +1,63 @@
 package dev.lockstep.readthrough;
 
+import dev.lockstep.readthrough.DatabaseException.Reason;
 import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.SQLException;
+import java.util.Objects;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The gate as the database has it: one row, changed by compare and set.
  *
- * <p>A crash or a failover may take back commits whose values were shown already, and are in Redis. So the row counts only
- * beside one of {@code lockstep_alive}, a table that does not survive that. Who finds none changes the gate so that nothing
- * in Redis counts, and only then puts a new row there. That row names the version of the gate from which on it speaks: who
- * still read the version before would believe it otherwise.
+ * <p>A crash or a failover may take back commits whose values are in Redis already. So the row bears a mark of the server that wrote
+ * it and of that server's start, and counts only there, until the server ends. A process that finds another mark changes the gate so
+ * that nothing in Redis counts. This needs nothing but an ordinary row, which every kind of replication carries.
+ *
+ * <p>PostgreSQL recovers from the crash of one of its processes without a new start, and H2 has no server. There the row also needs one
+ * in {@code lockstep_alive}, a table that does not survive a crash. That row is written after the gate, and names the gate's version:
+ * a process that still reads the version before would believe it otherwise.
  */
 final class GateTable {
 
+    /** Looks like the lease of a cache that cannot exist, so that the first release reads the row, and leaves the mark alone. */
+    private static final String MARK = " " + Lease.PREFIX + "9999:";
+
+    private static final Pattern MARKED = Pattern.compile(MARK + "([0-9a-z]+):0");
+
+    /** The server at the other end of a connection; a proxy or a driver may change the session behind it. */
+    private record Run(Connection connection, String session, String server, String mark) {}
+
     private final Database database;
     private final String read;
-    private final String server;
-    private final String revive;
     private final String now;
+    private volatile @Nullable Run run;
 
     GateTable(Database database) {
         this.database = database;
-        // The row of MySQL's table gets to the replicas too, so it counts only on the server that it names.
-        server = switch (database) {
-            case MYSQL, MARIADB -> "@@server_id";
-            case POSTGRESQL, H2 -> "1";
-        };
         now = switch (database) {
             case POSTGRESQL -> "clock_timestamp()";
             case MYSQL, MARIADB -> "utc_timestamp(6)"; // whatever the connection's time zone is
             case H2 -> "current_timestamp";
         };
-        read = "select version, state, exists (select 1 from lockstep_alive where server = " + server
-                + " and since <= version), " + database.onlyReads() + " from lockstep_gate where id = 1";
-        revive = switch (database) {
-            case POSTGRESQL ->
-                "insert into lockstep_alive (id, server, since) values (1, ?, ?)"
-                        + " on conflict (id) do update set server = excluded.server, since = excluded.since";
-            case MYSQL, MARIADB -> "replace into lockstep_alive (id, server, since) values (1, ?, ?)";
-            case H2 -> "merge into lockstep_alive (id, server, since) values (1, ?, ?)";
-        };
+        read = "select version, state, " + database.onlyReads() + ", " + database.server() + ", "
+                + (database.isMysql()
+                        ? "@@pseudo_thread_id, true"
+                        : "0, exists (select 1 from lockstep_alive where server in (1, 2) and since <= version)")
+                + " from lockstep_gate where id = 1";
+    }
+
+    /** The state in the text of the row. */
+    static String unmarked(String text) {
+        return MARKED.matcher(text).replaceAll("");
+    }
+
+    /** The server that answered the last read. */
+    String server() {
+        return Objects.requireNonNull(run).server;
     }
 
     /** @param own a connection in autocommit, apart from the application's transactions */
@@ -51,18 +67,61 @@ final class GateTable {
                 ResultSet row = statement.executeQuery()) {
             if (!row.next()) {
                 throw new DatabaseException(
+                        Reason.TABLE_MISSING,
                         "Table lockstep_gate has no row with the id 1. Expected the one that the migration"
                                 + " puts there. Run the migration for " + database + " again, "
                                 + database.migrationFile()
                                 + " in the jar of lockstep-readthrough: it adds what is missing.");
             }
-            if (row.getBoolean(4)) {
+            if (row.getBoolean(3)) {
                 throw Refusals.replica();
             }
-            return new GateRow(row.getLong(1), row.getString(2), row.getBoolean(3));
+            long version = row.getLong(1);
+            String text = row.getString(2);
+            boolean alive = row.getBoolean(6) && !text.isBlank();
+            String here = identify(own, row.getString(5), row.getString(4));
+            Matcher mark = MARKED.matcher(text);
+            if (mark.find()) {
+                return new GateRow(
+                        version, unmarked(text), alive && mark.group(1).equals(here));
+            }
+            if (alive && (!database.isMysql() || isAliveInMemory(own, version))) {
+                write(own, version, text, "changed"); // the first release wrote it, and its values still count
+                return read(own);
+            }
+            return new GateRow(version, text, false);
         } catch (SQLException e) {
             throw Refusals.explained(database, e);
         }
+    }
+
+    /** The mark of this server. Its start is asked for once in a session, since that costs MySQL far more than a row. */
+    private String identify(Connection own, String session, String server) throws SQLException {
+        Run known = run;
+        if (known == null || !known.equals(new Run(own, session, server, known.mark))) {
+            String query = database.start();
+            String start = query == null ? "" : Sql.text(own, query);
+            if (query != null && start.isEmpty()) {
+                throw new DatabaseException(
+                        "This server does not say when it started, so that a crash would go unnoticed."
+                                + " Expected an answer to: " + query + ". Use a cache that is soon-equal beside it.");
+            }
+            known = new Run(own, session, server, Digest.of(server + " " + start));
+            run = known;
+        }
+        return known.mark;
+    }
+
+    /** How the first release notices a crash of MySQL. Never write that table: a replica that has lost the row stops. */
+    private static boolean isAliveInMemory(Connection own, long version) throws SQLException {
+        return Sql.is(
+                        own,
+                        "exists (select 1 from information_schema.tables where table_schema = database()"
+                                + " and table_name = 'lockstep_alive' and engine = 'MEMORY')")
+                && Sql.is(
+                        own,
+                        "exists (select 1 from lockstep_alive where server = @@server_id and since <= " + version
+                                + ")");
     }
 
     /**
@@ -70,7 +129,7 @@ final class GateTable {
      * may be set meanwhile, but not by so much.
      */
     boolean isOld(Connection own, GateRow seen) throws SQLException {
-        String second = database == Database.MYSQL || database == Database.MARIADB ? "10 second" : "'10' second";
+        String second = database.isMysql() ? "10 second" : "'10' second";
         try (PreparedStatement statement = own.prepareStatement("select count(*) from lockstep_gate where id = 1"
                 + " and version = ? and changed < " + now + " - interval " + second)) {
             statement.setLong(1, seen.version());
@@ -86,36 +145,42 @@ final class GateTable {
     /**
      * Gives the gate a new state if it still is as it was seen.
      *
-     * @param own as for {@link #read}
+     * @param own the connection that has {@linkplain #read read} the row
      * @param state if what was seen does not {@linkplain GateRow#counts count}, one in which every number is new
      * @return false if somebody else was faster: read again
      */
     boolean change(Connection own, GateRow seen, String state) throws SQLException {
         Snapshots.mustBeInAutocommit(own);
-        try (PreparedStatement change =
-                own.prepareStatement("update lockstep_gate set version = version + 1, state = ?, changed = " + now
-                        + " where id = 1 and version = ?")) {
-            change.setString(1, state);
-            change.setLong(2, seen.version());
-            if (change.executeUpdate() == 0) {
-                return false;
+        try {
+            boolean changed = write(own, seen.version(), state, now);
+            if (changed && !seen.counts() && !database.isMysql()) {
+                // The first release accepts only 1. It renews the gate when it finds 2, and so shows that it is there.
+                revive(own, state.contains(Lease.NO_FIRST_RELEASE.text()) ? 2 : 1, seen.version() + 1);
             }
-            if (!seen.counts()) {
-                revive(own, seen.version() + 1);
-            }
-            return true;
+            return changed;
         } catch (SQLException e) {
             throw Refusals.explained(database, e);
         }
     }
 
-    private void revive(Connection own, long since) throws SQLException {
-        try (PreparedStatement ask = own.prepareStatement("select " + server);
-                ResultSet row = ask.executeQuery();
-                PreparedStatement put = own.prepareStatement(revive)) {
-            row.next();
-            // As a value: replicas may repeat the statement, and would name themselves.
-            put.setLong(1, row.getLong(1));
+    private boolean write(Connection own, long version, String state, String time) throws SQLException {
+        try (PreparedStatement change =
+                own.prepareStatement("update lockstep_gate set version = version + 1, state = ?, changed = " + time
+                        + " where id = 1 and version = ?")) {
+            change.setString(1, state + MARK + Objects.requireNonNull(run).mark + ":0");
+            change.setLong(2, version);
+            return change.executeUpdate() > 0;
+        }
+    }
+
+    private void revive(Connection own, int format, long since) throws SQLException {
+        String row = " into lockstep_alive (id, server, since) values (1, ?, ?)";
+        try (PreparedStatement put = own.prepareStatement(
+                database == Database.H2
+                        ? "merge" + row
+                        : "insert" + row
+                                + " on conflict (id) do update set server = excluded.server, since = excluded.since")) {
+            put.setLong(1, format);
             put.setLong(2, since);
             put.executeUpdate();
         }

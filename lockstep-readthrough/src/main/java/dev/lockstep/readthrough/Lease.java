@@ -25,6 +25,12 @@ record Lease(int cache, String number, int millis) {
 
     static final String PREFIX = "near";
 
+    /**
+     * Not of a cache: while the gate has it, no process of the first release uses the gate, so that {@linkplain KeyText#renamed renamed}
+     * keys may be kept. Such a process removes all leases when it starts on these tables.
+     */
+    static final Lease NO_FIRST_RELEASE = new Lease(9998, "2", 0);
+
     /** The text in the gate: {@code near17:NUMBER:50}. */
     String text() {
         return PREFIX + cache + ":" + number + ":" + millis;

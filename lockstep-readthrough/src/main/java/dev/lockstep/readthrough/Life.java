@@ -10,7 +10,7 @@ record Life(String payload, long millis) {
 
     /** Each one stays for up to a tenth less than it may, so that what was loaded together does not expire together. */
     static Life of(String loaded, CacheSpec<?> spec, Sources sources) {
-        long most = loaded.equals(Payload.ABSENT) ? spec.absenceMillis() : spec.expiryMillis();
+        long most = Payload.isAbsent(loaded) ? spec.absenceMillis() : spec.expiryMillis();
         if (most == 0) {
             return new Life(loaded, 0);
         }

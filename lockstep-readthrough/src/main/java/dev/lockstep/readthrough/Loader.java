@@ -10,7 +10,8 @@ import org.jspecify.annotations.Nullable;
  * Reads from the database what a cache does not have.
  *
  * <p>It must read by the connection that it is given, and must not write: what it finds is shown to others. The connection is in
- * autocommit; who needs one moment for several statements begins a transaction on it, which is rolled back afterwards.
+ * autocommit; a loader that needs one moment for several statements begins a transaction on it, which is rolled back afterwards.
+ * Behind a proxy that sends reads to replicas, that transaction has begun already: it keeps the load at the primary.
  *
  * @param <K> key type
  * @param <V> value type

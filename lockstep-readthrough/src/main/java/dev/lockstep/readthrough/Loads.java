@@ -2,91 +2,120 @@ package dev.lockstep.readthrough;
 
 import java.sql.Connection;
 import java.sql.SQLException;
-import java.util.Collections;
 import java.util.HashMap;
 import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Set;
-import java.util.WeakHashMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.atomic.LongAdder;
+import java.util.function.LongSupplier;
 import javax.sql.DataSource;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Loads values over connections of the application's pool. In this process one load of a key is under way at a time; who asks
- * meanwhile gets the next one, which begins after he asked.
+ * Loads values over connections of the application's pool. In this process one load of a key is under way at a time; a caller
+ * gets one that began after its read, and so is not older.
  */
 final class Loads<K, V> {
 
-    interface Check {
-        void accept(Connection connection) throws SQLException;
-    }
+    /** How many connections to a demoted primary one load ends, before it makes do with one. */
+    private static final int MOST_TRIES = 32;
+
+    /**
+     * @param payload of one key, or those of many
+     * @param mayBeKept false if another server than the primary has answered
+     * @param nanos how long the loader took
+     */
+    record Loaded<T>(T payload, boolean mayBeKept, long nanos) {}
+
+    private record Running(long began, CompletableFuture<Loaded<String>> result) {}
 
     private interface Work<T> {
         T run(Connection connection) throws Exception;
     }
 
-    private static final class Queue {
-        final Rounds<Boolean, String> rounds;
-        int users;
-
-        Queue(Rounds<Boolean, String> rounds) {
-            this.rounds = rounds;
-        }
-    }
-
     private final DataSource source;
     private final Loader<K, V> loader;
     private final ValueCodec<V> codec;
-    private final Check check;
-    private final Set<Connection> checked = Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
-    private final ConcurrentMap<K, Queue> queues = new ConcurrentHashMap<>();
+    private final @Nullable Primary primary;
+    private final LongSupplier clock;
+    private final Map<Connection, Boolean> checked = Sql.byConnection();
+    private final ConcurrentMap<K, Running> running = new ConcurrentHashMap<>();
     final LongAdder count = new LongAdder();
 
-    /** @param check of each connection when it is first used */
-    Loads(DataSource source, Loader<K, V> loader, ValueCodec<V> codec, Check check) {
+    /** @param primary null if any connection will do */
+    Loads(DataSource source, Loader<K, V> loader, ValueCodec<V> codec, @Nullable Primary primary, LongSupplier clock) {
         this.source = source;
         this.loader = loader;
         this.codec = codec;
-        this.check = check;
+        this.primary = primary;
+        this.clock = clock;
     }
 
-    /** The payload of a key. */
-    String load(K key) {
-        Queue queue = queues.compute(key, (same, known) -> {
-            Queue mine = known == null ? new Queue(new Rounds<>(all -> loadNow(key))) : known;
-            mine.users++;
-            return mine;
-        });
-        try {
-            return queue.rounds.ask(true);
-        } catch (Exception e) {
-            throw failure(e);
-        } finally {
-            queues.compute(key, (same, known) -> --queue.users == 0 ? null : known);
+    /** Loads a key, or shares a load of it that began after this time. */
+    Loaded<String> load(K key, long after) {
+        while (true) {
+            Running mine = new Running(clock.getAsLong(), new CompletableFuture<>());
+            Running other = running.putIfAbsent(key, mine);
+            if (other == null) {
+                return run(key, mine);
+            }
+            Throwable failure = other.result.handle((loaded, thrown) -> thrown).join();
+            if (other.began - after > 0) {
+                if (failure != null) {
+                    throw failure(failure);
+                }
+                return other.result.join();
+            }
         }
     }
 
-    private String loadNow(K key) throws Exception {
+    private Loaded<String> run(K key, Running mine) {
+        try {
+            Loaded<String> loaded;
+            try {
+                loaded = loadNow(key, false);
+            } finally {
+                running.remove(key);
+            }
+            mine.result.complete(loaded);
+            return loaded;
+        } catch (RuntimeException | Error e) {
+            mine.result.completeExceptionally(e);
+            throw e;
+        }
+    }
+
+    /** Whether {@link #load} would first have to wait for a load that is too old to be shared. */
+    boolean isBusy(K key, long after) {
+        Running other = running.get(key);
+        return other != null && other.began - after <= 0;
+    }
+
+    /** Loads as a caller without a cache would: at once, and for nobody else. */
+    Loaded<String> loadDirectly(K key) {
+        return loadNow(key, true);
+    }
+
+    private Loaded<String> loadNow(K key, boolean hurried) {
         count.increment();
-        return with(connection -> Payload.of(loader.load(connection, key), codec));
+        return with(hurried, connection -> Payload.of(loader.load(connection, key), codec));
     }
 
     /** The payloads of many keys, loaded together. */
-    Map<K, String> loadAll(Set<K> keys) {
-        try {
-            count.add(keys.size());
-            Map<K, V> found = with(connection -> loader.loadAll(connection, new LinkedHashSet<>(keys)));
+    Loaded<Map<K, String>> loadAll(Set<K> keys) {
+        count.add(keys.size());
+        return with(false, connection -> {
+            Map<K, V> found = loader.loadAll(connection, new LinkedHashSet<>(keys));
             Map<K, String> payloads = new HashMap<>();
             keys.forEach(key -> payloads.put(key, Payload.of(found.get(key), codec)));
             return payloads;
-        } catch (Exception e) {
-            throw failure(e);
-        }
+        });
     }
 
-    private static RuntimeException failure(Exception e) {
+    private static RuntimeException failure(Throwable e) {
         if (e instanceof RuntimeException known) {
             return known;
         }
@@ -96,28 +125,50 @@ final class Loads<K, V> {
         return new LoadException("The value could not be loaded: " + e.getMessage(), e);
     }
 
-    private <T> T with(Work<T> work) throws Exception {
-        try (Connection connection = source.getConnection()) {
-            boolean autocommit = connection.getAutoCommit();
-            if (!autocommit) {
-                connection.setAutoCommit(true);
+    private <T> Loaded<T> with(boolean hurried, Work<T> work) {
+        for (int tries = 1; ; tries++) {
+            try (Connection connection = source.getConnection()) {
+                boolean autocommit = connection.getAutoCommit();
+                if (!autocommit) {
+                    connection.setAutoCommit(true);
+                }
+                try {
+                    Primary.Route route = route(connection, hurried);
+                    if (route != Primary.Route.DEMOTED || tries == MOST_TRIES) {
+                        long began = clock.getAsLong();
+                        T payload = work.run(connection);
+                        return new Loaded<>(
+                                payload, route == Primary.Route.PRIMARY && !hurried, clock.getAsLong() - began);
+                    }
+                    Sql.discard(connection);
+                } finally {
+                    restore(connection, autocommit);
+                }
+            } catch (Exception e) {
+                throw failure(e);
             }
-            try {
-                Connection physical = connection.unwrap(Connection.class);
-                if (!checked.contains(physical)) {
-                    check.accept(connection);
-                    checked.add(physical);
-                }
-                return work.run(connection);
-            } finally {
-                if (!connection.isClosed()) {
-                    if (!connection.getAutoCommit()) {
-                        connection.rollback();
-                    }
-                    if (connection.getAutoCommit() != autocommit) {
-                        connection.setAutoCommit(autocommit);
-                    }
-                }
+        }
+    }
+
+    private Primary.Route route(Connection connection, boolean hurried) throws SQLException {
+        if (primary == null) {
+            return Primary.Route.PRIMARY;
+        }
+        Connection physical = connection.unwrap(Connection.class);
+        if (!checked.containsKey(physical)) {
+            Snapshots.mustBeNewest(connection);
+            checked.put(physical, true);
+        }
+        return primary.lead(connection, hurried);
+    }
+
+    private static void restore(Connection connection, boolean autocommit) throws SQLException {
+        if (!connection.isClosed()) {
+            if (!connection.getAutoCommit()) {
+                connection.rollback();
+            }
+            if (connection.getAutoCommit() != autocommit) {
+                connection.setAutoCommit(autocommit);
             }
         }
     }

@@ -1,11 +1,13 @@
 package dev.lockstep.readthrough;
 
+import dev.lockstep.readthrough.DatabaseException.Reason;
 import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.util.BitSet;
+import java.util.Objects;
 import java.util.stream.Collectors;
 import java.util.zip.CRC32;
 import org.jspecify.annotations.Nullable;
@@ -20,8 +22,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>There are 1,024 locks, chosen by a hash of the key as it is in Redis. Keys that share one cost a fill now and then,
  * nothing else. Writers share them (but for H2, which has no such locks) and so never wait for one another, in whatever
- * order they take them; and a question waits for nobody. So neither adds a deadlock. MySQL and MariaDB lock all of them for
- * a statement that names more than about a hundred.
+ * order they take them; and a question waits for nobody. So neither adds a deadlock. {@link LockBudget} limits how many a
+ * transaction takes.
  *
  * <p>Savepoints: PostgreSQL ends a lock at a rollback to an earlier savepoint. So the locks are taken at the end of the
  * outermost transaction. On H2 in one call, after all changes, or writers may find themselves in a deadlock.
@@ -33,37 +35,52 @@ final class Locks {
     /** Sets our advisory locks apart from the application's own, in PostgreSQL: the letters LOCK. */
     private static final int FAMILY = 0x4C4F434B;
 
+    /**
+     * What a writer learns with its locks.
+     *
+     * @param server where it has them, as {@link Database#server} names it
+     * @param hasWrittenNothing false also if the database cannot tell
+     * @param answer to the writer's own question
+     */
+    record Held(
+            String server,
+            boolean hasWrittenNothing,
+            @Nullable String answer) {}
+
     private final Database database;
+    private final String table;
     private final String hold;
     private final String ask;
 
-    Locks(Database database) {
+    /** @param schema of the table of locks; empty for the default schema of each connection */
+    Locks(Database database, String schema) {
         this.database = database;
+        table = database.table(schema, "lockstep_lock");
         String onlyReads = database.onlyReads();
+        String where = "select " + onlyReads + ", " + database.server();
         hold = switch (database) {
-            case POSTGRESQL ->
-                "select id, " + onlyReads + ", pg_advisory_xact_lock_shared(" + FAMILY + ", id)"
-                        + " from unnest(cast(? as int[])) id";
+            case POSTGRESQL -> where;
+            // Without the hint they scan the table, and lock all of it, once they think that cheaper.
             case MYSQL, MARIADB ->
-                "select id, " + onlyReads + " from lockstep_lock where id in (:ids) lock in share mode";
-            case H2 -> "select id, " + onlyReads + " from lockstep_lock where id in (:ids) order by id for update";
+                where + " from " + table + " force index (primary) where id in (:ids) lock in share mode";
+            case H2 -> where + " from " + table + " where id in (:ids) order by id for update";
         };
         ask = switch (database) {
             case POSTGRESQL ->
                 "select id, " + onlyReads + " from unnest(cast(? as int[])) id where case"
                         + " when pg_try_advisory_lock(" + FAMILY + ", id) then pg_advisory_unlock(" + FAMILY + ", id)"
                         + " else false end";
-            case MYSQL -> "select id, " + onlyReads + " from lockstep_lock where id in (:ids) for update skip locked";
+            case MYSQL -> "select id, " + onlyReads + " from " + table + " where id in (:ids) for update skip locked";
             // Skipping is a short wait there. A writer might find himself in a deadlock with who holds one lock
             // meanwhile, and would fail. So each is let go before the next. Mode ORACLE has loops of its own.
             case MARIADB ->
                 "set statement sql_mode = '' for execute immediate '"
-                        + ("begin not atomic for one in (select id from lockstep_lock where id in (:ids)) do"
+                        + ("begin not atomic for one in (select id from " + table + " where id in (:ids)) do"
                                         + " select id, " + onlyReads
-                                        + " from lockstep_lock where id = one.id for update skip locked; end for; end")
+                                        + " from " + table + " where id = one.id for update skip locked; end for; end")
                                 .replace("'", "''")
                         + "'";
-            case H2 -> "select id, " + onlyReads + " from lockstep_lock where id in (:ids) for update skip locked";
+            case H2 -> "select id, " + onlyReads + " from " + table + " where id in (:ids) for update skip locked";
         };
     }
 
@@ -74,46 +91,86 @@ final class Locks {
         return (int) (sum.getValue() % COUNT);
     }
 
-    /** For a writer: holds these locks until the transaction of this connection has ended. One statement, or none. */
-    void hold(Connection transaction, BitSet locks) throws SQLException {
-        if (locks.isEmpty()) {
-            return;
-        }
+    /** For a writer: holds these locks, at least one, until the transaction of this connection has ended. One round trip. */
+    Held hold(Connection transaction, BitSet locks) throws SQLException {
+        return hold(transaction, locks, "null");
+    }
+
+    /** @param question an expression in SQL that PostgreSQL evaluates after it has taken the locks; the others ignore it */
+    Held hold(Connection transaction, BitSet locks, String question) throws SQLException {
         Snapshots.mustBeInTransaction(transaction);
-        BitSet held = run(transaction, hold, locks);
-        if (!held.equals(locks)) {
-            throw incomplete(
-                    locks.cardinality() - held.cardinality() + " of the " + locks.cardinality() + " rows asked for");
+        try {
+            return database == Database.POSTGRESQL
+                    ? holdAdvisory(transaction, locks, question)
+                    : holdRows(transaction, locks);
+        } catch (SQLException e) {
+            throw Refusals.explained(database, e);
         }
+    }
+
+    private Held holdAdvisory(Connection transaction, BitSet locks, String question) throws SQLException {
+        boolean one = locks.cardinality() == 1; // the server plans a statement with an array each time
+        // Two statements, since each one sees what was committed when it began.
+        try (PreparedStatement statement = transaction.prepareStatement("select pg_advisory_xact_lock_shared(" + FAMILY
+                + (one ? ", ?); " : ", id) from unnest(cast(? as int[])) id; ")
+                + hold + ", " + database.hasWrittenNothing(transaction.getMetaData()) + ", " + question)) {
+            statement.setObject(1, one ? locks.nextSetBit(0) : "{" + ids(locks) + "}");
+            statement.setFetchSize(0); // a row that is not fetched takes no lock
+            statement.execute();
+            ResultSet row = Objects.requireNonNull(next(statement));
+            row.next();
+            return new Held(primary(row), row.getBoolean(3), row.getString(4));
+        }
+    }
+
+    private Held holdRows(Connection transaction, BitSet locks) throws SQLException {
+        try (Statement statement = transaction.createStatement();
+                ResultSet rows = statement.executeQuery(hold.replace(":ids", ids(locks)))) {
+            String server = "";
+            int missing = locks.cardinality();
+            for (; rows.next(); missing--) {
+                server = primary(rows);
+            }
+            if (missing > 0) {
+                throw incomplete(missing + " of the " + locks.cardinality() + " rows asked for");
+            }
+            return new Held(server, false, null);
+        }
+    }
+
+    private static String primary(ResultSet row) throws SQLException {
+        if (row.getBoolean(1)) {
+            throw Refusals.replica();
+        }
+        return row.getString(2);
+    }
+
+    private static String ids(BitSet locks) {
+        return locks.stream().mapToObj(Integer::toString).collect(Collectors.joining(","));
     }
 
     /**
      * For readers: those of these locks that no writer holds. One statement, or none. Two questions at the same time may each
      * be told that a lock is not free.
      *
-     * @param own a connection in autocommit, not out of the application's pool: who holds one of its connections and waits
-     *     for another may wait for ever
+     * @param own a connection in autocommit
      */
     BitSet free(Connection own, BitSet locks) throws SQLException {
         if (locks.isEmpty()) {
             return new BitSet();
         }
         Snapshots.mustBeInAutocommit(own);
-        return run(own, ask, locks);
-    }
-
-    private BitSet run(Connection connection, String sql, BitSet locks) throws SQLException {
-        String ids = locks.stream().mapToObj(Integer::toString).collect(Collectors.joining(","));
+        String ids = ids(locks);
         try {
             if (database == Database.POSTGRESQL) {
-                try (PreparedStatement statement = connection.prepareStatement(sql)) {
+                try (PreparedStatement statement = own.prepareStatement(ask)) {
                     statement.setString(1, "{" + ids + "}");
                     statement.execute();
                     return answer(statement);
                 }
             }
-            try (Statement statement = connection.createStatement()) { // a text for each set: not worth preparing
-                statement.execute(sql.replace(":ids", ids));
+            try (Statement statement = own.createStatement()) { // a text for each set: not worth preparing
+                statement.execute(ask.replace(":ids", ids));
                 return answer(statement);
             }
         } catch (SQLException e) {
@@ -144,7 +201,7 @@ final class Locks {
             return; // its locks need no rows
         }
         try (PreparedStatement count = own.prepareStatement(
-                        "select count(*) from lockstep_lock where id between 0 and " + (COUNT - 1));
+                        "select count(*) from " + table + " where id between 0 and " + (COUNT - 1));
                 ResultSet row = count.executeQuery()) {
             row.next();
             if (row.getInt(1) != COUNT) {
@@ -167,6 +224,7 @@ final class Locks {
                 throw e;
             }
             throw new DatabaseException(
+                    Reason.OTHER,
                     "The question whether a writer is under way is refused: " + Refusals.said(e)
                             + " Expected an answer, without which nothing can be kept. Let the connection pool's filters pass it.",
                     e);
@@ -174,8 +232,11 @@ final class Locks {
     }
 
     private DatabaseException incomplete(String missing) {
-        return new DatabaseException("Table lockstep_lock lacks " + missing + ". Expected the ids 0 to " + (COUNT - 1)
-                + ", each of which is a lock. Run the migration for " + database + " again, " + database.migrationFile()
-                + " in the jar of lockstep-readthrough: it adds what is missing.");
+        return new DatabaseException(
+                Reason.TABLE_MISSING,
+                "Table lockstep_lock lacks " + missing + ". Expected the ids 0 to " + (COUNT - 1)
+                        + ", each of which is a lock. Run the migration for " + database + " again, "
+                        + database.migrationFile()
+                        + " in the jar of lockstep-readthrough: it adds what is missing.");
     }
 }

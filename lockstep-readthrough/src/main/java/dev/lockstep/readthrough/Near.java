@@ -53,7 +53,11 @@ final class Near<K, V> implements AutoCloseable {
         if (gate == null || !parts.gate().allowsNear(parts.cells().lock(), leaseNanos)) {
             return null;
         }
-        Cell cell = parts.cells().of(key);
+        KeyText keyText = KeyText.of(key);
+        if (keyText.renamed() && !gate.allowsRenamedKeys()) {
+            return null;
+        }
+        Cell cell = parts.cells().at(keyText);
         Cell name = parts.cells().nameOf(cell);
         Tracked<NearText<V>> there = kept.kept(cell.key());
         NearText<V> text = there == null ? null : there.value();
@@ -64,7 +68,9 @@ final class Near<K, V> implements AutoCloseable {
             return null;
         }
         try {
-            text.make(parts.spec().codec());
+            if (!text.make(keyText.stamp(), parts.spec().codec())) {
+                return null;
+            }
         } catch (RuntimeException e) {
             return null; // written by another release of the application: who reads it from Redis repairs that
         }

@@ -18,7 +18,8 @@ final class NearText<V> {
 
     private String payload;
     private @Nullable V value;
-    private volatile boolean made;
+    /** The stamp of the key for which the value was made; null before that. */
+    private volatile @Nullable String madeFor;
 
     private NearText(String text) {
         head = Entry.head(text);
@@ -26,17 +27,18 @@ final class NearText<V> {
         dueAt = Payload.dueAt(payload);
     }
 
-    /** Makes the value, once. Fails as the codec does if it has not written this. */
-    void make(ValueCodec<V> codec) {
-        if (!made) {
+    /** Makes the value, once, and says whether it is that of this key. Fails as {@link Payload#checked} does. */
+    boolean make(String key, ValueCodec<V> codec) {
+        if (madeFor == null) {
             synchronized (this) {
-                if (!made) {
-                    value = Payload.value(payload, codec);
+                if (madeFor == null) {
+                    value = Payload.checked(payload, key, codec);
                     payload = "";
-                    made = true;
+                    madeFor = key;
                 }
             }
         }
+        return key.equals(madeFor);
     }
 
     /** The value that was made; null if the key has none. */

@@ -13,7 +13,8 @@ enum OpenGate implements Gate {
     /** Stands for every history. */
     static final String ANY_HISTORY = "any";
 
-    private static final GateState STATE = new GateState(List.of(new GateState.Statement(0, "soon", ANY_HISTORY)));
+    private static final GateState STATE =
+            new GateState(List.of(new GateState.Statement(0, "soon", ANY_HISTORY)), List.of(Lease.NO_FIRST_RELEASE));
 
     @Override
     public GateState now() {

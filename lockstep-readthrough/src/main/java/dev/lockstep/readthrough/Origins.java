@@ -1,31 +1,22 @@
 package dev.lockstep.readthrough;
 
 import java.sql.Connection;
-import java.sql.ResultSet;
 import java.sql.SQLException;
-import java.sql.Statement;
-import java.util.Collections;
-import java.util.Set;
-import java.util.WeakHashMap;
-import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
  * Whether others may be shown what an application has read by a connection of its own: whether it is committed, and as new as the
- * question for the locks. In doubt it is not. {@link Snapshots} does the same for connections that a cache has itself.
+ * question for the locks. In doubt it is not. {@link Loads} does the same for connections that a cache takes itself.
  */
 final class Origins {
 
-    /** Physical connections that were seen to lead to the server that accepts the writes. */
-    private final Set<Connection> primaries =
-            Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
-
-    private final BooleanSupplier hasTables;
+    private final Supplier<@Nullable Primary> primary;
     private volatile @Nullable Database database;
 
-    /** @param hasTables whether the database has those of Lockstep, which know its primary */
-    Origins(BooleanSupplier hasTables) {
-        this.hasTables = hasTables;
+    /** @param primary gives null while no cache of this database is never older */
+    Origins(Supplier<@Nullable Primary> primary) {
+        this.primary = primary;
     }
 
     /** For a transaction, or a connection in autocommit, that began to read after the question. */
@@ -48,7 +39,7 @@ final class Origins {
                 return isPublic(connection);
             }
             String question = database(connection).showsOthersTheSame(connection.getMetaData());
-            return question != null && is(connection, question);
+            return question != null && isPrimary(connection) && Sql.is(connection, question);
         } catch (SQLException e) {
             return false;
         }
@@ -64,25 +55,7 @@ final class Origins {
     }
 
     private boolean isPrimary(Connection connection) throws SQLException {
-        Connection physical = connection.unwrap(Connection.class);
-        if (!connection.isReadOnly() && primaries.contains(physical)) {
-            return true;
-        }
-        Database known = database(connection);
-        if (is(connection, hasTables.getAsBoolean() ? known.isNoPrimary() : known.onlyReads())) {
-            return false;
-        }
-        if (!connection.isReadOnly()) { // else the driver may ask another server each time
-            primaries.add(physical);
-        }
-        return true;
-    }
-
-    private static boolean is(Connection connection, String expression) throws SQLException {
-        try (Statement statement = connection.createStatement();
-                ResultSet row = statement.executeQuery("select " + expression)) {
-            row.next();
-            return row.getBoolean(1);
-        }
+        Primary known = primary.get();
+        return known == null ? !Sql.is(connection, database(connection).onlyReads()) : known.hasAnswered(connection);
     }
 }

@@ -1,19 +1,24 @@
 package dev.lockstep.readthrough;
 
+import dev.lockstep.readthrough.DatabaseException.Reason;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.sql.SQLFeatureNotSupportedException;
+import java.sql.SQLTransientConnectionException;
 import java.util.concurrent.locks.ReentrantLock;
 import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A connection to the database that stays with this process, apart from those of the application's transactions, in autocommit.
- * One thread uses it at a time. After a failure the next one gets another connection.
+ * A connection to the database that stays with this process, apart from those of the application's transactions, in autocommit. One
+ * thread uses it at a time.
+ *
+ * <p>It may come from the application's pool, and the callers that need it may hold all other connections of that pool. So a caller
+ * never opens it: while it is missing, callers are refused at once, and the gate's thread waits for the pool.
  */
 final class OwnConnection implements AutoCloseable {
 
-    /** Nobody waits for a lock here, so that an answer takes no longer than a server that is there at all. */
+    /** Its statements are short: a server that is silent for this long is gone. */
     private static final int SILENCE_MILLIS = 3_000;
 
     interface Work<T extends @Nullable Object> {
@@ -23,46 +28,32 @@ final class OwnConnection implements AutoCloseable {
     private final DataSource source;
     private final ReentrantLock use = new ReentrantLock();
     private volatile @Nullable Connection connection;
-    private int networkTimeout = -1;
+    private boolean autocommit;
+    private int networkTimeout;
     private volatile boolean closed;
 
     OwnConnection(DataSource source) {
         this.source = source;
     }
 
-    <T extends @Nullable Object> T use(Work<T> work) throws SQLException {
+    /** Opens it if it is missing, and says whether it was. Waits for as long as its source does. */
+    boolean open() throws SQLException {
+        if (connection != null) {
+            return false;
+        }
+        Connection opened = source.getConnection();
         use.lock();
         try {
-            Connection own = connection == null ? open() : connection;
-            boolean done = false;
-            try {
-                T result = work.run(own);
-                done = true;
-                return result;
-            } finally {
-                if (!done) {
-                    release();
-                }
-            }
+            connection = opened;
+            return use(this::prepare);
         } finally {
-            use.unlock();
-            if (closed) {
-                close();
-            }
+            unlock();
         }
     }
 
-    /** Whether there was an answer to the last question, as far as anybody knows. */
-    boolean isOpen() {
-        return connection != null;
-    }
-
-    private Connection open() throws SQLException {
-        if (closed) {
-            throw new SQLException("The CachedDatabase is closed");
-        }
-        Connection own = source.getConnection();
-        connection = own;
+    private boolean prepare(Connection own) throws SQLException {
+        networkTimeout = -1;
+        autocommit = own.getAutoCommit();
         own.setAutoCommit(true);
         try {
             networkTimeout = own.getNetworkTimeout();
@@ -70,14 +61,63 @@ final class OwnConnection implements AutoCloseable {
         } catch (SQLFeatureNotSupportedException e) {
             networkTimeout = -1; // then the driver's own settings say how long a dead server is waited for
         }
-        return own;
+        return true;
+    }
+
+    /** Runs the work, and gives the connection up after a failure that another connection might not have. */
+    <T extends @Nullable Object> T use(Work<T> work) throws SQLException {
+        use.lock();
+        try {
+            Connection own = connection;
+            if (own == null) {
+                throw closed
+                        ? new SQLException("The CachedDatabase is closed")
+                        : new SQLTransientConnectionException(
+                                "The cache has lost its own connection to the database, and waits for a new one. Roll back, and try again");
+            }
+            return work.run(own);
+        } catch (DatabaseException e) {
+            if (e.reason() == Reason.REPLICA) {
+                discard();
+            }
+            throw e;
+        } catch (SQLException | RuntimeException e) {
+            release();
+            throw e;
+        } finally {
+            unlock();
+        }
+    }
+
+    private void unlock() {
+        use.unlock();
+        if (closed) {
+            close();
+        }
+    }
+
+    /** Ends it for good, since it leads to the wrong server. */
+    void discard() {
+        use.lock();
+        try {
+            Connection own = connection;
+            connection = null;
+            if (own != null) {
+                Sql.discard(own);
+            }
+        } finally {
+            unlock();
+        }
     }
 
     /** Gives it back as it was, since it may come out of a pool. */
     private void release() {
         try (Connection own = connection) {
-            if (own != null && networkTimeout >= 0) {
-                own.setNetworkTimeout(Runnable::run, networkTimeout);
+            if (own != null) {
+                own.setAutoCommit(autocommit);
+                if (networkTimeout >= 0) {
+                    own.setNetworkTimeout(Runnable::run, networkTimeout);
+                }
             }
         } catch (SQLException | RuntimeException e) {
             // It is broken, or its pool has taken it back, and nobody will use it again.
@@ -86,7 +126,7 @@ final class OwnConnection implements AutoCloseable {
         }
     }
 
-    /** Whoever uses it at the moment, or waits for a pool whose database is away, gives it back when he has done. */
+    /** Does not wait: a thread that is using or opening the connection gives it back afterwards. */
     @Override
     public void close() {
         closed = true;

@@ -8,6 +8,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Before that may stand when the value is to be refreshed, {@code @TIME}, and who does that, {@code @TIME:MARK}. The time is a
  * hint, in milliseconds since 1970 to the base 36: the clocks of processes differ.
+ *
+ * <p>Behind the mark may stand a stamp, {@code @TIME:MARK~KEY.SHAPE}, in which each part may be empty: for which {@linkplain KeyText
+ * key} the value was loaded, and its {@link Shape}. The first release skips it as a part of the mark.
  */
 final class Payload {
 
@@ -17,6 +20,48 @@ final class Payload {
 
     static <V> String of(@Nullable V value, ValueCodec<V> codec) {
         return value == null ? ABSENT : "=" + new String(codec.encode(value), StandardCharsets.ISO_8859_1);
+    }
+
+    /** What is kept of a payload that was just loaded. */
+    static String stamped(String payload, String key, @Nullable Object decoded) {
+        String stamp = stamp(key, decoded);
+        return stamp.isEmpty() ? payload : "@:" + stamp + payload;
+    }
+
+    /**
+     * The value of a payload from Redis.
+     *
+     * @param key the stamp of the reader's key
+     * @throws RuntimeException if it was written for another key, from other classes or by another codec
+     */
+    static <V> @Nullable V checked(String payload, String key, ValueCodec<V> codec) {
+        V value = value(payload, codec);
+        String stamp = stampIn(payload);
+        if (stamp.equals(stamp(key, value))) {
+            return value;
+        }
+        // The first release stamps nothing. Its value has today's fields if it is written in the same way today.
+        if (stamp.isEmpty()
+                && key.isEmpty()
+                && payload.substring(start(payload)).equals(of(value, codec))) {
+            return value;
+        }
+        throw new IllegalArgumentException("The value of another key, or of other classes");
+    }
+
+    private static String stamp(String key, @Nullable Object value) {
+        long shape = value == null ? 0 : Shape.of(value);
+        return key.isEmpty() && shape == 0 ? "" : "~" + key + "." + Long.toString(shape, Character.MAX_RADIX);
+    }
+
+    private static String stampIn(String payload) {
+        int start = start(payload);
+        int stamp = payload.lastIndexOf('~', start);
+        return stamp < 0 ? "" : payload.substring(stamp, start);
+    }
+
+    static boolean isAbsent(String payload) {
+        return payload.startsWith(ABSENT, start(payload));
     }
 
     /** Whatever the codec throws if it has not written this. */
@@ -33,18 +78,20 @@ final class Payload {
 
     /** The same value, to be refreshed from then on. */
     static String due(String payload, long time) {
-        return "@" + Long.toString(time, Character.MAX_RADIX) + payload.substring(start(payload));
+        return marked(payload, time, "");
     }
 
     /** The same value, while somebody refreshes it; should he not come to an end, others may from then on. */
     static String marked(String payload, long time, String mark) {
-        return "@" + Long.toString(time, Character.MAX_RADIX) + ":" + mark + payload.substring(start(payload));
+        String more = mark + stampIn(payload);
+        return "@" + Long.toString(time, Character.MAX_RADIX) + (more.isEmpty() ? "" : ":" + more)
+                + payload.substring(start(payload));
     }
 
     /** When it is to be refreshed; {@link Long#MAX_VALUE} if never. */
     static long dueAt(String payload) {
         int start = start(payload);
-        if (start == 0) {
+        if (start == 0 || payload.startsWith("@:")) {
             return Long.MAX_VALUE;
         }
         int colon = payload.indexOf(':');

@@ -45,6 +45,7 @@ public final class ReadThrough<K, V> {
     private final Reads<K, V> reads;
     private final Loads<K, V> loads;
     private final LongSupplier clock;
+    private final Warnings warnings;
     private final Refreshes<K, V> refreshes;
     private final @Nullable Near<K, V> near;
     private final View<String, String> redis;
@@ -66,6 +67,7 @@ public final class ReadThrough<K, V> {
         cells = parts.cells();
         loads = parts.loads();
         clock = parts.sources().clock();
+        warnings = parts.warnings();
         this.reads = reads;
         this.refreshes = refreshes;
         this.near = near;
@@ -122,7 +124,7 @@ public final class ReadThrough<K, V> {
 
     /** As {@link #changing(Connection, Collection)}, for one key. */
     public void changing(Connection transaction, K key) throws SQLException {
-        changing(transaction, List.of(cells.of(key)), "changed(keys)");
+        changing(transaction, cells.ofAll(List.of(key)), "changed(keys)");
     }
 
     /**
@@ -144,17 +146,30 @@ public final class ReadThrough<K, V> {
 
     /**
      * Says what a transaction has changed, after its commit: all that a cache needs that is {@link Agreement#SOON_EQUAL}. For any
-     * cache, it helps after changes that were made past the application.
+     * cache, it helps after changes that were made past the application. A cache that is never older logs a warning the first
+     * time, since the caller may have meant {@link #changing}; {@link Changes#afterwards} logs none.
      *
      * @throws io.lettuce.core.RedisException if Redis cannot be reached: then older values may stay until they expire
      */
     public void changed(Collection<? extends K> keys) {
+        warnIfNeverOlder();
         delete(cells.ofAll(keys));
     }
 
     /** As {@link #changed}, for all that is cached here. */
     public void changedAll() {
+        warnIfNeverOlder();
         delete(cells.names());
+    }
+
+    private void warnIfNeverOlder() {
+        if (writer != null) {
+            warnings.once(
+                    "changed() was called on the cache {}, which is never-older. That is right only after a change that was made"
+                            + " past the application. A transaction must call changing(connection, keys) before its commit, or old values"
+                            + " may stay until they expire",
+                    cells);
+        }
     }
 
     void delete(Collection<Cell> changed) {

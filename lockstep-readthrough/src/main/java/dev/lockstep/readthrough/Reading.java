@@ -114,6 +114,11 @@ record Reading(
         return named ? found(atKey, now.text()) : found(now.text(), atCache);
     }
 
+    /** After {@link Step#SHOW}, if the value is of no use to this reader: it is replaced like any text that does not count. */
+    Reading unusable() {
+        return then(Step.TAKE_OVER, atKey, atCache);
+    }
+
     /** The answer to {@link Step#ASK}. In doubt the locks are not free. */
     Reading told(boolean free) {
         return free ? then(Step.LOAD, atKey, atCache) : then(Step.LEAVE, null, null);

@@ -10,8 +10,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -45,12 +43,15 @@ final class Reads<K, V> {
     final LongAdder unfilled = new LongAdder();
     final LongAdder waits = new LongAdder();
 
-    /** The keys that this process has claimed; done when their values are on their way to Redis, or will not come. */
-    private final ConcurrentMap<String, CompletableFuture<Void>> underWay = new ConcurrentHashMap<>();
+    private final Claims claims;
+    private final ReadCosts costs;
+    private final Warnings warnings;
 
     /** One key on its way to its value. */
     private final class Read implements Lookup.Claim {
         final K key;
+        final KeyText text;
+        final long began = sources.clock().getAsLong();
         final Cell cell;
         final Cell name;
         Reading reading;
@@ -70,17 +71,31 @@ final class Reads<K, V> {
         Seen remembered;
 
         @Nullable
-        String payload;
+        V value;
 
-        Read(K key) {
+        /** Whether it found no value in a Redis that answered. */
+        boolean missed;
+
+        long loadBegan;
+
+        Read(K key, KeyText text) {
             this.key = key;
-            cell = cells.of(key);
+            this.text = text;
+            cell = cells.at(text);
             name = cells.nameOf(cell);
             reading = begin();
         }
 
         private Reading begin() {
-            GateState state = gate.now();
+            GateState state = costs.goesPast(text) ? null : gate.now();
+            if (state != null && text.renamed() && !state.allowsRenamedKeys()) {
+                warnings.once(
+                        "Keys of the cache {} with sets, maps or decimals go past it, since processes of Lockstep's first release may"
+                                + " use its tables, and know these keys by other names. Once all of them are gone, run:"
+                                + " update lockstep_gate set state = '', version = version + 1",
+                        cells);
+                state = null;
+            }
             Reading first = Reading.of(
                     state == null ? GateState.NEW : state,
                     cell.slot(),
@@ -126,7 +141,8 @@ final class Reads<K, V> {
                 }
             }
             if (reading.next() == Reading.Step.ASK) {
-                underWay.putIfAbsent(cell.key(), new CompletableFuture<>());
+                missed = true;
+                claims.laid(cell.key(), reading.claim(), askedAt);
             }
         }
 
@@ -145,12 +161,28 @@ final class Reads<K, V> {
             return reading.next() == Reading.Step.LOAD;
         }
 
-        /** The database has told what is there. */
+        /** The caller has loaded the value by itself. */
         @Override
-        public void loaded(String value) {
-            payload = value;
-            if (reading.next() == Reading.Step.LOAD) {
-                Life life = Life.of(value, spec, sources);
+        public void loaded(String payload) {
+            boolean readable = holds();
+            try {
+                value = readable ? Payload.value(payload, spec.codec()) : null;
+            } catch (RuntimeException e) {
+                readable = false;
+                warnings.once("The cache {} does not keep a value that its codec writes and cannot read", cells, e);
+            }
+            keep(payload, readable, sources.clock().getAsLong() - loadBegan);
+        }
+
+        void loaded(String payload, Loads.Loaded<?> load) {
+            value = Payload.value(payload, spec.codec());
+            keep(payload, load.mayBeKept(), load.nanos());
+        }
+
+        private void keep(String payload, boolean mayBeKept, long loadNanos) {
+            costs.read(text, began, missed, loadNanos);
+            if (holds() && mayBeKept && !costs.tookTooLong(text, loadNanos)) {
+                Life life = Life.of(Payload.stamped(payload, text.stamp(), value), spec, sources);
                 reading = reading.told(life.payload());
                 if (life.millis() > 0) {
                     texts.replace(cell.key(), reading.expected(), reading.text(), life.millis())
@@ -164,6 +196,9 @@ final class Reads<K, V> {
                 }
             } else {
                 unfilled.increment();
+                if (holds()) {
+                    texts.remove(cell.key(), reading.claim());
+                }
             }
             end();
         }
@@ -176,10 +211,7 @@ final class Reads<K, V> {
         }
 
         private void end() {
-            CompletableFuture<Void> mine = underWay.remove(cell.key());
-            if (mine != null) {
-                mine.complete(null);
-            }
+            claims.end(cell.key(), reading.claim());
         }
 
         /** Waits for whoever loads the value, and begins anew, unless that takes too long. */
@@ -187,18 +219,26 @@ final class Reads<K, V> {
             long now = sources.clock().getAsLong();
             if (until == 0) {
                 until = now + spec.patienceNanos();
+                missed = true;
                 waits.increment();
             }
-            if (now - until >= 0) {
-                reading = reading.told(Seen.NOTHING, Seen.NOTHING);
-                return;
+            long left = until - now;
+            if (left <= 0) {
+                // A load of its own could only begin after the one that is under way here, and by then the value may be
+                // in Redis.
+                if (Thread.currentThread().isInterrupted() || !loads.isBusy(key, began)) {
+                    costs.waitedInVain();
+                    reading = reading.told(Seen.NOTHING, Seen.NOTHING);
+                    return;
+                }
+                left = LONGEST_PAUSE;
             }
-            CompletableFuture<Void> other = underWay.get(cell.key());
+            CompletableFuture<Void> other = claims.endOf(cell.key());
             try {
                 if (other == null) {
-                    TimeUnit.NANOSECONDS.sleep(Math.min(pause, until - now));
+                    TimeUnit.NANOSECONDS.sleep(Math.min(pause, left));
                 } else {
-                    other.get(until - now, TimeUnit.NANOSECONDS);
+                    other.get(left, TimeUnit.NANOSECONDS);
                 }
             } catch (InterruptedException e) {
                 Thread.currentThread().interrupt();
@@ -218,6 +258,9 @@ final class Reads<K, V> {
         texts = parts.texts();
         loads = parts.loads();
         sources = parts.sources();
+        warnings = parts.warnings();
+        claims = new Claims(parts);
+        costs = new ReadCosts(parts);
         this.shown = shown;
         silence = new Silence(sources.clock());
         names = new Names(sources.clock());
@@ -225,23 +268,28 @@ final class Reads<K, V> {
 
     @Nullable
     V get(K key) {
-        Read read = new Read(key);
+        KeyText text = KeyText.of(key);
+        if (costs.goesPast(text)) {
+            unfilled.increment();
+            return Payload.value(loads.loadDirectly(key).payload(), spec.codec());
+        }
+        Read read = new Read(key, text);
         read.send();
         read.receive();
         if (!isHit(read)) {
             run(List.of(read));
         }
-        return value(read);
+        return read.value;
     }
 
     /** Those that have a value, in the order of the keys. */
     Map<K, V> getAll(Collection<? extends K> keys) {
         List<Read> reads = new ArrayList<>();
-        new LinkedHashSet<>(keys).forEach(key -> reads.add(new Read(key)));
+        new LinkedHashSet<>(keys).forEach(key -> reads.add(new Read(key, KeyText.of(key))));
         run(reads);
         Map<K, V> values = new LinkedHashMap<>();
         for (Read read : reads) {
-            V value = value(read);
+            V value = read.value;
             if (value != null) {
                 values.put(read.key, value);
             }
@@ -251,16 +299,17 @@ final class Reads<K, V> {
 
     /** For a caller who loads by himself: the value, or else the right to fill it, if nobody else has it. */
     Lookup<V> claim(K key) {
-        Read read = new Read(key);
+        Read read = new Read(key, KeyText.of(key));
         for (long pause = FIRST_PAUSE; ; pause = Math.min(2 * pause, LONGEST_PAUSE)) {
             read.send();
             read.receive();
             if (isHit(read)) {
-                return found(read);
+                return Lookup.found(read.value);
             }
             ask(List.of(read));
             if (read.holds() || read.reading.next() == Reading.Step.LEAVE) {
                 loads.count.increment();
+                read.loadBegan = sources.clock().getAsLong();
                 return Lookup.missing(read, spec.codec());
             }
             if (read.reading.next() == Reading.Step.AWAIT) {
@@ -271,38 +320,15 @@ final class Reads<K, V> {
 
     /** The value if it is there. Lays no claim, and waits for nobody who loads it. */
     Lookup<V> peek(K key) {
-        Read read = new Read(key);
+        Read read = new Read(key, KeyText.of(key));
         Reading seen = texts.glance(read.reading, read.cell, read.name);
         if (seen != null) {
             read.reading = seen;
             if (isHit(read)) {
-                return found(read);
+                return Lookup.found(read.value);
             }
         }
         return Lookup.missing(null, spec.codec());
-    }
-
-    private Lookup<V> found(Read read) {
-        try {
-            return Lookup.found(Payload.value(String.valueOf(read.payload), spec.codec()));
-        } catch (RuntimeException e) {
-            texts.delete(List.of(read.cell.key())); // as below
-            return Lookup.missing(null, spec.codec());
-        }
-    }
-
-    private @Nullable V value(Read read) {
-        String payload = String.valueOf(read.payload);
-        if (read.reading.next() != Reading.Step.SHOW) {
-            return Payload.value(payload, spec.codec());
-        }
-        try {
-            return Payload.value(payload, spec.codec());
-        } catch (RuntimeException e) {
-            // Written by another release of the application. Without it, the next one who looks can fill the key.
-            texts.delete(List.of(read.cell.key()));
-            return Payload.value(loads.load(read.key), spec.codec());
-        }
     }
 
     private void run(List<Read> reads) {
@@ -328,7 +354,13 @@ final class Reads<K, V> {
             return false;
         }
         String payload = String.valueOf(read.reading.payload());
-        read.payload = payload;
+        try {
+            read.value = Payload.checked(payload, read.text.stamp(), spec.codec());
+        } catch (RuntimeException e) {
+            read.reading = read.reading.unusable(); // of another key, or of another release of the application
+            return false;
+        }
+        costs.read(read.text, read.began, read.missed, Long.MAX_VALUE);
         hits.increment();
         shown.accept(read.key, payload);
         return true;
@@ -366,12 +398,17 @@ final class Reads<K, V> {
         boolean done = false;
         try {
             if (missing.size() == 1) {
-                missing.get(0).loaded(loads.load(missing.get(0).key));
+                Read read = missing.get(0);
+                // A value that is kept must be newer than the question for the locks.
+                Loads.Loaded<String> load =
+                        loads.load(read.key, read.holds() ? sources.clock().getAsLong() : read.began);
+                read.loaded(load.payload(), load);
             } else {
                 Set<K> keys = new LinkedHashSet<>();
                 missing.forEach(read -> keys.add(read.key));
-                Map<K, String> payloads = loads.loadAll(keys);
-                missing.forEach(read -> read.loaded(String.valueOf(payloads.get(read.key))));
+                Loads.Loaded<Map<K, String>> load = loads.loadAll(keys);
+                missing.forEach(
+                        read -> read.loaded(String.valueOf(load.payload().get(read.key)), load));
             }
             done = true;
         } finally {
@@ -379,6 +416,6 @@ final class Reads<K, V> {
                 missing.forEach(Read::refused);
             }
         }
-        open.removeAll(missing);
+        open.removeAll(Set.copyOf(missing));
     }
 }

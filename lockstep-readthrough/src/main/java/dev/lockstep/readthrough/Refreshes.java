@@ -76,7 +76,14 @@ final class Refreshes<K, V> {
         if (reading == null || reading.next() != Reading.Step.LOAD) {
             return;
         }
-        Life life = Life.of(parts.loads().load(key), parts.spec(), parts.sources());
+        Loads.Loaded<String> loaded =
+                parts.loads().load(key, parts.sources().clock().getAsLong());
+        if (!loaded.mayBeKept()) {
+            return;
+        }
+        V value = Payload.value(loaded.payload(), parts.spec().codec());
+        Life life = Life.of(
+                Payload.stamped(loaded.payload(), KeyText.of(key).stamp(), value), parts.spec(), parts.sources());
         reading = reading.told(life.payload());
         if (life.millis() > 0) {
             parts.texts()
@@ -103,7 +110,7 @@ final class Refreshes<K, V> {
                 || Payload.dueAt(String.valueOf(reading.payload())) > now()) {
             return null;
         }
-        reading = reading.refresh(now() + parts.spec().claimMillis());
+        reading = reading.refresh(now() + parts.spec().longestLoadMillis());
         return reading.told(parts.texts()
                 .exchange(cell.key(), String.valueOf(reading.expected()), reading.text())
                 .toCompletableFuture()

@@ -1,5 +1,6 @@
 package dev.lockstep.readthrough;
 
+import dev.lockstep.readthrough.DatabaseException.Reason;
 import java.sql.SQLException;
 
 /** What a database refuses for a reason that lasts, in words that say what to do about it. */
@@ -21,6 +22,7 @@ final class Refusals {
         };
         if (missing) {
             return new DatabaseException(
+                    Reason.TABLE_MISSING,
                     "A table of Lockstep is missing: " + said(refusal)
                             + " Expected it where this connection looks for tables"
                             + " without a schema's name. Run the migration for " + database + ", "
@@ -35,6 +37,7 @@ final class Refusals {
         };
         if (forbidden) {
             return new DatabaseException(
+                    Reason.RIGHT_MISSING,
                     "The user of this connection lacks a right: " + said(refusal)
                             + " Expected those that the last lines of " + database.migrationFile()
                             + " name. Grant them.",
@@ -46,12 +49,13 @@ final class Refusals {
             case MYSQL, MARIADB -> code == 1290 || code == 1792 || code == 1836;
             case H2 -> code == 90097;
         };
-        return readOnly ? new DatabaseException(onlyReads(said(refusal)), refusal) : refusal;
+        return readOnly ? new DatabaseException(Reason.REPLICA, onlyReads(said(refusal)), refusal) : refusal;
     }
 
     /** This connection leads to a copy of the database, which nobody's locks reach. */
     static DatabaseException replica() {
-        return new DatabaseException(onlyReads("the server says that it is a replica, or accepts no writes."));
+        return new DatabaseException(
+                Reason.REPLICA, onlyReads("the server says that it is a replica, or accepts no writes."));
     }
 
     private static String onlyReads(String seen) {

@@ -1,9 +1,7 @@
 package dev.lockstep.readthrough;
 
 import java.sql.Connection;
-import java.sql.ResultSet;
 import java.sql.SQLException;
-import java.sql.Statement;
 
 /** What a connection sees: the newest commits with each statement, or what was there when its transaction began. */
 final class Snapshots {
@@ -48,19 +46,6 @@ final class Snapshots {
                     "This connection is " + isolation(load) + ": what it reads may be older than the last"
                             + " commit, or not committed at all. Expected READ COMMITTED, or a higher isolation in autocommit, for"
                             + " what others will be shown. Load on such a connection, or do not put this value into the cache.");
-        }
-    }
-
-    /** For a connection that loads what others will be shown: it must not lead to a replica either. */
-    static void mustBeNewestOfPrimary(Connection load) throws SQLException {
-        mustBeNewest(load);
-        try (Statement statement = load.createStatement();
-                ResultSet row =
-                        statement.executeQuery("select " + Database.of(load).onlyReads())) {
-            row.next();
-            if (row.getBoolean(1)) {
-                throw Refusals.replica();
-            }
         }
     }
 

@@ -3,7 +3,6 @@ package dev.lockstep.readthrough;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.ArrayList;
-import java.util.BitSet;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
@@ -19,39 +18,55 @@ final class Writer {
 
     private static final long PAUSE = TimeUnit.MILLISECONDS.toNanos(5);
 
+    private final Transactions transactions;
     private final DatabaseGate gate;
+    private final Parts<?, ?> parts;
     private final Texts texts;
     private final LongSupplier clock;
     private final long patience;
 
     /** @param patience how long Redis may be away until it is done without */
-    Writer(DatabaseGate gate, Texts texts, LongSupplier clock, long patience) {
-        this.gate = gate;
+    Writer(Transactions transactions, Parts<?, ?> parts, Texts texts, long patience) {
+        this.transactions = transactions;
+        this.parts = parts;
         this.texts = texts;
-        this.clock = clock;
         this.patience = patience;
+        gate = transactions.gate();
+        clock = parts.sources().clock();
+        transactions.budget().reserve(parts.cells().lock());
+    }
+
+    /** Returns when all readers of this cache know where its writers take their locks. */
+    void announce() throws InterruptedException {
+        if (parts.gate() instanceof Schemas schemas) {
+            sleep(schemas.announce());
+        }
     }
 
     /**
      * Returns when the transaction may commit.
      *
-     * @param entries what to delete, by slot
-     * @param caches whose near caches may still show for a moment what was deleted, by their locks
-     * @param remembered for how many nanoseconds other processes may remember what was deleted, in any case
+     * @param changed what to delete, by the locks of the caches
      */
-    void beforeCommit(
-            Connection transaction, BitSet locks, Map<Integer, List<String>> entries, BitSet caches, long remembered)
+    void beforeCommit(Connection transaction, Map<Integer, List<Cell>> changed)
             throws SQLException, InterruptedException {
+        List<Cell> cells = new ArrayList<>();
+        changed.values().forEach(cells::addAll);
+        Map<Integer, List<String>> entries = bySlot(cells);
+        Belief withLocks = null;
         long until = clock.getAsLong() + patience;
         Writing writing = Writing.of(entries.keySet());
         while (writing.next() != Writing.Step.COMMIT) {
             switch (writing.next()) {
                 case LOCK -> {
-                    gate.locks().hold(transaction, locks);
+                    withLocks = transactions.hold(transaction, changed, this::warnOfNoWrite);
                     writing = writing.told();
                 }
                 case DELETE -> {
-                    writing = delete(writing, entries, until);
+                    Map<Integer, CompletionStage<String>> sent = delete(writing, entries);
+                    Belief belief = withLocks == null ? transactions.read(transaction) : withLocks;
+                    withLocks = null;
+                    writing = writing.told(histories(sent, until), belief, clock.getAsLong() - until < 0);
                     if (writing.next() == Writing.Step.DELETE) {
                         gate.notice();
                         TimeUnit.NANOSECONDS.sleep(PAUSE);
@@ -63,8 +78,8 @@ final class Writer {
                 }
                 case WAIT -> {
                     Long since = writing.since();
-                    long pause = remembered;
-                    for (int cache : caches.stream().toArray()) {
+                    long pause = Names.remembered(cells);
+                    for (int cache : changed.keySet()) {
                         // Asked for now, or somebody may have begun to keep it near since.
                         pause = Math.max(pause, gate.nearNanos(cache));
                     }
@@ -75,6 +90,15 @@ final class Writer {
                 case COMMIT -> {}
             }
         }
+    }
+
+    private void warnOfNoWrite() {
+        parts.warnings()
+                .once(
+                        "changing() of the cache {} was called in a transaction that has written nothing so far. If the rows"
+                                + " were committed before, readers may have got old values. Call it after the changes and before their commit,"
+                                + " on the same connection",
+                        parts.cells());
     }
 
     /** Whether both belong to the same database. */
@@ -88,9 +112,8 @@ final class Writer {
         }
     }
 
-    /** Deletes, and reads the gate at the same time. */
-    private Writing delete(Writing writing, Map<Integer, List<String>> entries, long until)
-            throws SQLException, InterruptedException {
+    /** Does not wait, so that the gate can be read meanwhile. */
+    private Map<Integer, CompletionStage<String>> delete(Writing writing, Map<Integer, List<String>> entries) {
         Map<Integer, CompletionStage<String>> sent = new HashMap<>();
         GateState known = gate.last();
         for (int slot : writing.slots()) {
@@ -99,12 +122,16 @@ final class Writer {
                 sent.put(slot, texts.delete(keys));
             }
         }
-        Belief belief = gate.fresh();
+        return sent;
+    }
+
+    private Map<Integer, String> histories(Map<Integer, CompletionStage<String>> sent, long until)
+            throws InterruptedException {
         Map<Integer, String> histories = new HashMap<>();
         for (Map.Entry<Integer, CompletionStage<String>> one : sent.entrySet()) {
             histories.put(one.getKey(), answer(one.getValue(), one.getKey(), until));
         }
-        return writing.told(histories, belief, clock.getAsLong() - until < 0);
+        return histories;
     }
 
     /** Waits no longer than for as long as it matters: somebody else may close the gate meanwhile. */
@@ -124,7 +151,7 @@ final class Writer {
     }
 
     /** The entries by their slots, as they can be deleted together. */
-    static Map<Integer, List<String>> bySlot(Collection<Cell> cells) {
+    private static Map<Integer, List<String>> bySlot(Collection<Cell> cells) {
         Map<Integer, List<String>> entries = new HashMap<>();
         for (Cell cell : cells) {
             entries.computeIfAbsent(cell.slot(), any -> new ArrayList<>()).add(cell.key());

@@ -35,8 +35,8 @@ record Writing(
         /** Take the shared locks of the keys, or of the cache, on the connection of the transaction. */
         LOCK,
         /**
-         * Delete the entries in {@link #slots}, and let each primary prove in which history it did so. Read the gate at the same
-         * time, on another connection. Then wait a little if this comes again.
+         * Delete the entries in {@link #slots}, and let each primary prove in which history it did so. Read the gate, at any time
+         * after the locks were taken. Then wait a little if this comes again.
          */
         DELETE,
         /** Redis cannot be reached. Close the gate for {@link #slots}, by compare and set. */

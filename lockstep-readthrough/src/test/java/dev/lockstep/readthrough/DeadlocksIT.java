@@ -41,7 +41,7 @@ class DeadlocksIT {
 
     DeadlocksIT(TestDatabase database) {
         this.database = database;
-        locks = new Locks(database.kind);
+        locks = new Locks(database.kind, "");
     }
 
     @Test

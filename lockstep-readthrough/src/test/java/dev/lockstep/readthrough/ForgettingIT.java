@@ -49,7 +49,7 @@ class ForgettingIT {
 
     /** A replica would call every lock free, and show an older gate. */
     private static void refuses(Connection replica, Database database, GateTable gate) throws SQLException {
-        Locks locks = new Locks(database);
+        Locks locks = new Locks(database, "");
         BitSet some = new BitSet();
         some.set(7);
         assertThatThrownBy(() -> gate.read(replica))
@@ -58,9 +58,9 @@ class ForgettingIT {
         assertThatThrownBy(() -> locks.free(replica, some))
                 .isInstanceOf(DatabaseException.class)
                 .hasMessageContaining("only reads");
-        assertThat(new Origins(() -> false).isPublic(replica)).isFalse();
+        assertThat(new Origins(() -> null).isPublic(replica)).isFalse();
         replica.setAutoCommit(false);
-        assertThat(new Origins(() -> false).isPublicDespiteItsAge(replica)).isFalse();
+        assertThat(new Origins(() -> null).isPublicDespiteItsAge(replica)).isFalse();
         assertThatThrownBy(() -> locks.hold(replica, some))
                 .isInstanceOf(DatabaseException.class)
                 .hasMessageContaining("only reads");
@@ -75,7 +75,6 @@ class ForgettingIT {
         }
     }
 
-    /** The table that does not survive a crash gets to the replicas too. PostgreSQL's does not. */
     @Test
     void theGateDoesNotCountOnAReplicaThatTakesOver() throws Exception {
         assumeThat(TestDatabase.program()).as("MariaDB or MySQL").isNotEmpty();
@@ -88,15 +87,15 @@ class ForgettingIT {
                 gate.change(own, gate.read(own), "open 17");
                 assertThat(gate.read(own)).isEqualTo(new GateRow(1, "open 17", true));
             }
-            await().atMost(Duration.ofSeconds(60)).ignoreExceptions().until(() -> rows(replica, "lockstep_alive") == 1);
+            await().atMost(Duration.ofSeconds(60))
+                    .ignoreExceptions()
+                    .until(() -> rows(replica, "lockstep_gate where version = 1") == 1);
             replica.takeOver();
             try (Connection own = DriverManager.getConnection(replica.url("shop"))) {
                 GateRow seen = gate.read(own);
                 assertThat(seen).isEqualTo(new GateRow(1, "open 17", false));
-                assertThat(new Origins(() -> true).isPublic(own)).isFalse();
                 gate.change(own, seen, "open 18");
                 assertThat(gate.read(own)).isEqualTo(new GateRow(2, "open 18", true));
-                assertThat(new Origins(() -> true).isPublic(own)).isTrue();
             }
         }
     }

@@ -107,23 +107,24 @@ class GateTableIT {
         return made;
     }
 
-    /** A server that forgot has an empty table; one that took over has the other's row, or none. */
+    /** A server that has started again, or has taken over, finds another mark. */
     @Test
     void whatTheDatabaseMayHaveForgottenDoesNotCount() throws SQLException {
         gate.change(own, gate.read(own), "open 17");
-        database.run("delete from lockstep_alive");
+        database.run("update lockstep_gate set state = replace(state, 'near9999:', 'near9999:other')");
         GateRow forgotten = gate.read(own);
         assertThat(forgotten).isEqualTo(new GateRow(1, "open 17", false));
         gate.change(own, forgotten, "open 18");
         assertThat(gate.read(own)).isEqualTo(new GateRow(2, "open 18", true));
 
-        database.run("update lockstep_alive set server = 4711");
+        database.run(database.kind.isMysql() ? "update lockstep_gate set state = ''" : "delete from lockstep_alive");
         assertThat(gate.read(own).counts()).isFalse();
     }
 
     /** Where the two tables are not read at the same moment: the gate as it was, beside the row that speaks for its next version. */
     @Test
     void aRowThatSpeaksForALaterVersionDoesNotCount() throws SQLException {
+        assumeThat(database.kind.isMysql()).as("has only one table").isFalse();
         gate.change(own, gate.read(own), "open 17");
         database.run("update lockstep_alive set since = 2");
         assertThat(gate.read(own)).isEqualTo(new GateRow(1, "open 17", false));
@@ -157,7 +158,7 @@ class GateTableIT {
                         "lockstep_gate has no row", "Run the migration", database.kind.migrationFile());
         database.migrate();
         gate.read(own);
-        database.run("drop table lockstep_alive");
+        database.run("drop table lockstep_gate");
         assertThatThrownBy(() -> gate.read(own))
                 .isInstanceOf(DatabaseException.class)
                 .hasMessageContainingAll("is missing", "Run the migration", database.kind.migrationFile());
@@ -202,7 +203,7 @@ class GateTableIT {
             }
             assertThat(gate.change(app, gate.read(app), "open 17")).isTrue();
             assertThat(gate.read(app).counts()).isTrue();
-            Locks locks = new Locks(database.kind);
+            Locks locks = new Locks(database.kind, "");
             locks.mustBeThere(app);
             BitSet some = new BitSet();
             some.set(7);

@@ -22,7 +22,7 @@ class LoadsIT {
     }
 
     private Loads<Integer, String> loads(Loader<Integer, String> loader) {
-        return new Loads<>(pool, loader, ValueCodec.text(), Snapshots::mustBeNewestOfPrimary);
+        return new Loads<>(pool, loader, ValueCodec.text(), null, System::nanoTime);
     }
 
     @Test
@@ -35,8 +35,9 @@ class LoadsIT {
                     other,
                     (connection, key) -> key + " " + connection.getAutoCommit(),
                     ValueCodec.text(),
-                    Snapshots::mustBeNewestOfPrimary);
-            assertThat(loads.load(1)).isEqualTo("=1 true");
+                    null,
+                    System::nanoTime);
+            assertThat(loads.load(1, 0).payload()).isEqualTo("=1 true");
             try (Connection after = other.getConnection()) {
                 assertThat(after.getAutoCommit()).isFalse();
             }
@@ -51,7 +52,7 @@ class LoadsIT {
             connection.createStatement().execute("insert into item values (" + key + ")");
             return "found";
         });
-        assertThat(loads.load(1)).isEqualTo("=found");
+        assertThat(loads.load(1, 0).payload()).isEqualTo("=found");
         try (Connection after = pool.getConnection();
                 var rows = after.createStatement().executeQuery("select count(*) from item")) {
             rows.next();
@@ -65,7 +66,7 @@ class LoadsIT {
         assertThatThrownBy(() -> loads((connection, key) -> {
                             throw new SQLException("no such column");
                         })
-                        .load(1))
+                        .load(1, 0))
                 .isInstanceOf(LoadException.class)
                 .hasMessageContaining("no such column");
         RuntimeException own = new IllegalStateException("not today");

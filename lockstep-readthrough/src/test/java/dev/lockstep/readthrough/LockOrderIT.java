@@ -52,7 +52,7 @@ class LockOrderIT {
 
     LockOrderIT(TestDatabase database) {
         this.database = database;
-        locks = new Locks(database.kind);
+        locks = new Locks(database.kind, "");
     }
 
     @Test

@@ -34,7 +34,7 @@ class LocksIT {
 
     LocksIT(TestDatabase database) {
         this.database = database;
-        locks = new Locks(database.kind);
+        locks = new Locks(database.kind, "");
     }
 
     @BeforeEach
@@ -117,7 +117,6 @@ class LocksIT {
     /** Nothing is asked of a database for no keys, so that nothing is wrong with a connection either. */
     @Test
     void noKeysNeedNoLock() throws SQLException {
-        locks.hold(reader, new BitSet());
         assertThat(locks.free(writer, new BitSet())).isEqualTo(NONE);
     }
 

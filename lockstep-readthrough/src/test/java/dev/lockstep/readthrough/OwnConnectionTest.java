@@ -6,7 +6,9 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import java.lang.reflect.Proxy;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.sql.SQLTransientConnectionException;
 import java.time.Duration;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -18,6 +20,10 @@ class OwnConnectionTest {
     private final AtomicInteger opened = new AtomicInteger();
     private boolean takenBack;
 
+    private static Object nothing(Class<?> type) {
+        return Map.of(int.class, 0, boolean.class, false).get(type);
+    }
+
     private Connection open() {
         opened.incrementAndGet();
         return (Connection) Proxy.newProxyInstance(
@@ -25,7 +31,7 @@ class OwnConnectionTest {
                     if (takenBack) {
                         throw new NullPointerException("no connection"); // as Druid does
                     }
-                    return method.getReturnType() == int.class ? 0 : null;
+                    return nothing(method.getReturnType());
                 });
     }
 
@@ -34,14 +40,14 @@ class OwnConnectionTest {
         DataSource pool = (DataSource) Proxy.newProxyInstance(
                 getClass().getClassLoader(), new Class<?>[] {DataSource.class}, (proxy, method, arguments) -> open());
         OwnConnection own = new OwnConnection(pool);
-        own.use(connection -> true);
+        own.open();
         takenBack = true;
         assertThatThrownBy(() -> own.use(connection -> {
                     throw new SQLException("closed");
                 }))
                 .hasMessage("closed");
         takenBack = false;
-        own.use(connection -> true);
+        own.open();
         assertThat(opened).hasValue(2);
     }
 
@@ -59,18 +65,19 @@ class OwnConnectionTest {
                                 if (called.getName().equals("close")) {
                                     givenBack.incrementAndGet();
                                 }
-                                return called.getReturnType() == int.class ? 0 : null;
+                                return nothing(called.getReturnType());
                             });
                 });
         OwnConnection own = new OwnConnection(pool);
         CompletableFuture<Boolean> waiting = CompletableFuture.supplyAsync(() -> {
             try {
-                return own.use(connection -> true);
+                return own.open();
             } catch (SQLException e) {
                 throw new IllegalStateException(e);
             }
         });
         asked.await();
+        assertThatThrownBy(() -> own.use(connection -> true)).isInstanceOf(SQLTransientConnectionException.class);
 
         assertThat(CompletableFuture.runAsync(own::close)).succeedsWithin(Duration.ofSeconds(20));
 

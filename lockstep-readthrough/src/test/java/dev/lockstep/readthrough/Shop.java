@@ -60,7 +60,8 @@ final class Shop implements AutoCloseable {
             pools.add(pool);
             CachedDatabase program = CachedDatabase.of(redis, pool);
             this.programs.add(program);
-            caches.add(program.cache("item", Shop::version, spec));
+            // Its few rows change all the time, and a read that goes past the cache proves nothing.
+            caches.add(program.cache("item", Shop::version, spec.bypass(false)));
         }
     }
 

@@ -1,0 +1,62 @@
+package dev.lockstep.readthrough;
+
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+
+/** Notices when a cache costs its readers more than it saves: logs why, and opens the {@link Bypass}. */
+final class ReadCosts {
+
+    private final Parts<?, ?> parts;
+    private final CacheSpec<?> spec;
+    private final LongSupplier clock;
+    private final Bypass bypass = new Bypass();
+
+    ReadCosts(Parts<?, ?> parts) {
+        this.parts = parts;
+        spec = parts.spec();
+        clock = parts.sources().clock();
+    }
+
+    boolean goesPast(KeyText key) {
+        return spec.mayBypass() && bypass.isOpenFor(key.name(), clock.getAsLong());
+    }
+
+    /** A read has ended; see {@link Bypass#read}. */
+    void read(KeyText key, long began, boolean missed, long loadNanos) {
+        if (spec.mayBypass() && bypass.read(key.name(), began, clock.getAsLong(), missed, loadNanos)) {
+            parts.warnings()
+                    .once(
+                            "A key of the cache {} is changed or missed so often that the database answers sooner. Such keys go past"
+                                    + " the cache while that lasts",
+                            parts.cells());
+        }
+    }
+
+    /** Whether a load took longer than its claim could last. */
+    boolean tookTooLong(KeyText key, long loadNanos) {
+        long millis = TimeUnit.NANOSECONDS.toMillis(loadNanos);
+        if (millis <= spec.longestLoadMillis()) {
+            return false;
+        }
+        parts.warnings()
+                .once(
+                        "A value of the cache {} took {} ms to load, and is not kept: longestLoad is {} ms. Raise it, or make the"
+                                + " load quicker",
+                        parts.cells(),
+                        millis,
+                        spec.longestLoadMillis());
+        bypass.open(key.name(), clock.getAsLong(), Math.max(Bypass.SHORTEST, 5 * loadNanos));
+        return true;
+    }
+
+    void waitedInVain() {
+        if (spec.patienceNanos() > 0) {
+            parts.warnings()
+                    .once(
+                            "A read of the cache {} waited {} ms for another caller's load, and now loads by itself. If loads take"
+                                    + " longer than that, raise waitForOthers",
+                            parts.cells(),
+                            TimeUnit.NANOSECONDS.toMillis(spec.patienceNanos()));
+        }
+    }
+}

@@ -1,0 +1,44 @@
+package dev.lockstep.readthrough;
+
+import java.sql.Connection;
+import java.sql.PreparedStatement;
+import java.sql.ResultSet;
+import java.sql.SQLException;
+import java.util.Collections;
+import java.util.Map;
+import java.util.Objects;
+import java.util.WeakHashMap;
+
+/** Queries with one answer, and other small things that JDBC makes long. */
+final class Sql {
+
+    private Sql() {}
+
+    /** The first column of the first row; empty if there is none, or if it is null. */
+    static String text(Connection connection, String query) throws SQLException {
+        try (PreparedStatement statement = connection.prepareStatement(query);
+                ResultSet row = statement.executeQuery()) {
+            return row.next() ? Objects.toString(row.getString(1), "") : "";
+        }
+    }
+
+    static boolean is(Connection connection, String expression) throws SQLException {
+        return text(connection, "select case when " + expression + " then 1 else 0 end")
+                .equals("1");
+    }
+
+    /** A map that forgets a connection when its pool does. */
+    static <V> Map<Connection, V> byConnection() {
+        return Collections.synchronizedMap(new WeakHashMap<>());
+    }
+
+    /** Ends a connection for good: after a plain close, its pool would hand it out again. */
+    static void discard(Connection connection) {
+        try (connection) {
+            connection.abort(Runnable::run);
+            text(connection, "select 1");
+        } catch (SQLException | RuntimeException e) {
+            // As intended: the pool learns from this failure that the connection has ended.
+        }
+    }
+}

@@ -1,0 +1,20 @@
+package dev.lockstep.readthrough;
+
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** Logs each warning once, so that a fault of the set-up does not fill the log with each call. */
+final class Warnings {
+
+    private static final Logger log = LoggerFactory.getLogger(CachedDatabase.class);
+
+    private final Set<String> logged = ConcurrentHashMap.newKeySet();
+
+    void once(String format, Object... arguments) {
+        if (!logged.contains(format) && logged.add(format)) {
+            log.warn(format, arguments);
+        }
+    }
+}
