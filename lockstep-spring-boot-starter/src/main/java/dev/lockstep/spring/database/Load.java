@@ -83,7 +83,8 @@ final class Load {
     }
 
     private boolean mayShow() {
-        return older || (neverOlder && source.inUse() != null) ? source.mayShow(older) : asked || mayShowUnseen();
+        boolean held = older || (neverOlder && source.inUse() != null);
+        return held ? source.mayShow(older) : asked || mayShowUnseen();
     }
 
     private boolean mayShowUnseen() {

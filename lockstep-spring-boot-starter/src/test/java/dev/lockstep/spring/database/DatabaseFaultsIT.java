@@ -45,10 +45,13 @@ class DatabaseFaultsIT {
     private static final long SEED = Long.getLong("lockstep.seed", 1);
 
     /** More than the ten connections of Spring Boot's pool. */
-    private static final int WRITERS = 16;
+    private static final int WRITERS = 48;
 
     private static final Duration FAULTS = Duration.ofSeconds(20);
     private static final Duration BOUND = Duration.ofSeconds(25);
+
+    /** The longest pause of HikariCP between two attempts to connect. */
+    private static final Duration POOL_PAUSE = Duration.ofSeconds(5);
 
     private record Fault(String name, Runnable cause) {}
 
@@ -72,7 +75,7 @@ class DatabaseFaultsIT {
             for (int i = 0; i < WRITERS; i++) {
                 int writer = i;
                 AtomicInteger price = new AtomicInteger(10_000);
-                repeat(400, () -> {
+                repeat(1000, () -> {
                     prices.change(firstProduct + writer, price.incrementAndGet(), this::hasWritten);
                     committed.set(writer, price.get());
                     firstCommits.compareAndSet(writer, 0, System.nanoTime());
@@ -233,6 +236,9 @@ class DatabaseFaultsIT {
             System.out.println(seen);
             assertThat(old).as(seen).isEmpty();
             assertThat(ours).as(seen).isLessThanOrEqualTo(usual.plusSeconds(2));
+            assertThat(Duration.ofNanos(with.connected - without.connected))
+                    .as("the first statement; " + seen)
+                    .isLessThan(POOL_PAUSE.plusSeconds(2));
             awaitHits();
         }
     }

@@ -83,7 +83,7 @@ class SettingsIT {
         String url = database();
         assertThatThrownBy(() -> Shop.start(redis, url, Shop.class, "lockstep.cache.prices.database=never-older"))
                 .hasMessageContaining("lockstep.cache.prices.database=never-older")
-                .hasMessageContaining("dev/lockstep/readthrough/" + (Shop.ON_MYSQL ? "mysql.sql" : "h2.sql"))
+                .hasMessageContaining("dev/lockstep/readthrough/" + (Shop.ON_MYSQL ? "mysql-2.sql" : "h2.sql"))
                 .hasMessageContaining("Flyway")
                 .hasMessageContaining("lockstep.database.create-tables=true");
     }
@@ -111,7 +111,7 @@ class SettingsIT {
                         "lockstep.database.create-tables=true"))
                 .hasMessageContaining("lockstep.database.create-tables=true, but the database refuses it")
                 .hasMessageContaining("No database selected")
-                .hasMessageContaining("dev/lockstep/readthrough/mysql.sql");
+                .hasMessageContaining("dev/lockstep/readthrough/mysql-2.sql");
     }
 
     /** As one that a MySQL driver sends to a replica if it only reads. */

@@ -1,17 +1,21 @@
 package dev.lockstep.spring.database;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.localdatabase.DatabasePair;
+import dev.lockstep.readthrough.CachedDatabase;
 import dev.lockstep.readthrough.TestDatabase;
 import java.nio.file.Path;
+import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
+import javax.sql.DataSource;
 import org.springframework.boot.WebApplicationType;
 import org.springframework.boot.autoconfigure.EnableAutoConfiguration;
 import org.springframework.boot.builder.SpringApplicationBuilder;
@@ -24,7 +28,7 @@ import org.springframework.cache.annotation.EnableCaching;
 import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
-import org.springframework.core.io.ClassPathResource;
+import org.springframework.core.io.ByteArrayResource;
 import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
 import org.springframework.jdbc.datasource.init.ResourceDatabasePopulator;
@@ -64,8 +68,14 @@ class Shop {
 
     /** Gives both servers the products and the tables of Lockstep. */
     static void prepare(DatabasePair pair) {
-        String file = "dev/lockstep/readthrough/" + (pair.primary().isMysql() ? "mysql.sql" : "postgresql.sql");
-        new ResourceDatabasePopulator(new ClassPathResource(file)).execute(new DriverManagerDataSource(pair.url()));
+        DataSource source = new DriverManagerDataSource(pair.url());
+        try {
+            new ResourceDatabasePopulator(new ByteArrayResource(
+                            CachedDatabase.migration(source).getBytes(UTF_8)))
+                    .execute(source);
+        } catch (SQLException e) {
+            throw new IllegalStateException(e);
+        }
         pair.run(products());
     }
 
