@@ -13,7 +13,11 @@ import java.io.PrintStream;
 import java.sql.SQLException;
 import java.util.List;
 import java.util.Locale;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
 import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 
@@ -27,10 +31,11 @@ import java.util.stream.Stream;
 public final class DatabaseCosts {
 
     private static final int MANY = 16;
+    private static final int WRITES_A_SECOND = 100;
 
     private static final List<Options.Known> OPTIONS = Stream.concat(
                     Options.rounds(9, 1_000, 3).stream(),
-                    Stream.of(new Options.Known("--load", "only this load, from 1 to 6; 0 for all", 0, 0)))
+                    Stream.of(new Options.Known("--load", "only this load, from 1 to 7; 0 for all", 0, 0)))
             .toList();
 
     private static final List<Sheet.Column> FIGURES = List.of(
@@ -127,7 +132,7 @@ public final class DatabaseCosts {
         for (Act act : Act.values()) {
             for (int callers : new int[] {1, MANY}) {
                 load++;
-                if (options.number("--load") == 0 || options.number("--load") == load) {
+                if (isChosen(load)) {
                     evidence.compare(
                             act.name().toLowerCase(Locale.ROOT) + ", "
                                     + (callers == 1 ? "1 caller" : callers + " callers"),
@@ -137,6 +142,45 @@ public final class DatabaseCosts {
                             cache -> round(act.of(cache, fresh), callers));
                 }
             }
+        }
+        if (isChosen(load + 1)) {
+            evidence.compare(
+                    "one key with " + WRITES_A_SECOND + " writes a second, " + MANY + " readers",
+                    FIGURES,
+                    List.of(caches.get(0), ProductCache.none(products)),
+                    ProductCache::name,
+                    this::busyRound);
+        }
+    }
+
+    private boolean isChosen(int load) {
+        return options.number("--load") == 0 || options.number("--load") == load;
+    }
+
+    private double[] busyRound(ProductCache cache) throws InterruptedException {
+        var writer = Executors.newSingleThreadScheduledExecutor();
+        try {
+            Future<?> writes = writer.scheduleAtFixedRate(
+                    () -> {
+                        try {
+                            cache.write().change(0);
+                        } catch (SQLException e) {
+                            throw new IllegalStateException(e);
+                        }
+                    },
+                    0,
+                    1000 / WRITES_A_SECOND,
+                    TimeUnit.MILLISECONDS);
+            double[] figures = round(() -> cache.read().get(0), MANY);
+            if (writes.isDone()) {
+                writes.get();
+            }
+            return figures;
+        } catch (ExecutionException e) {
+            throw new IllegalStateException("A write failed", e);
+        } finally {
+            writer.shutdown();
+            writer.awaitTermination(1, TimeUnit.MINUTES);
         }
     }
 

@@ -41,6 +41,10 @@ record ProductCache(String name, Read read, Write write) {
         return new ProductCache("Lockstep, " + agreement.id(), cache::get, write);
     }
 
+    static ProductCache none(Products products) {
+        return new ProductCache("no cache", products::load, id -> products.change(id, transaction -> {}));
+    }
+
     /** As one writes it: get, else load and set; delete after the commit. It does not wait for what it sets. */
     static ProductCache aside(
             String client,

@@ -17,7 +17,7 @@ class DatabaseCostsIT {
     private static final int STATEMENTS = 3;
 
     @Test
-    void aHitAsksNoDatabaseAndAMissOneStatementMore() throws Exception {
+    void aHitAsksNoDatabaseAndAMissTwoStatementsMore() throws Exception {
         var text = new ByteArrayOutputStream();
 
         Evidence evidence = DatabaseCosts.run(
@@ -29,9 +29,9 @@ class DatabaseCostsIT {
                 "--warmups",
                 "1");
 
-        assertThat(evidence.sheets()).hasSize(6);
+        assertThat(evidence.sheets()).hasSize(7);
         assertThat(statements(evidence.sheets().get(0))).isEqualTo(List.of(0L, 0L, 0L, 0L));
-        assertThat(statements(evidence.sheets().get(2))).isEqualTo(List.of(2L, 1L, 1L, 1L));
+        assertThat(statements(evidence.sheets().get(2))).isEqualTo(List.of(3L, 1L, 1L, 1L));
         assertThat(statements(evidence.sheets().get(4))).isEqualTo(List.of(3L, 1L, 1L, 1L));
         assertThat(text.toString(StandardCharsets.UTF_8)).contains("| write, 16 callers | ");
     }

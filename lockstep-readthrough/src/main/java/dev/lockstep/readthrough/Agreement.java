@@ -7,7 +7,7 @@ public enum Agreement {
 
     /**
      * A read that begins after a commit never gets an older value, also while nodes die. Writers call {@link
-     * ReadThrough#changing} before they commit, which costs them a lock, a deletion and a look at the gate. Needs three small
+     * ReadThrough#changing} before they commit, which costs them a lock, a deletion and a look at the gate. Needs small
      * tables in the database.
      */
     NEVER_OLDER,

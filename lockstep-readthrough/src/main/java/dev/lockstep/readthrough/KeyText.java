@@ -13,6 +13,7 @@ import java.util.SortedMap;
 import java.util.SortedSet;
 import java.util.UUID;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -38,7 +39,16 @@ record KeyText(String name, String stamp, boolean renamed) {
      * @param exact differs for different parts
      * @param hadAddress whether the text has an address in this JVM, by which no other process could name it
      */
-    private record Part(String text, String name, String exact, boolean hadAddress) {}
+    private record Part(String text, String name, String exact, boolean hadAddress, List<Part> parts) {
+        Part(String text, String name, String exact, boolean hadAddress) {
+            this(text, name, exact, hadAddress, List.of());
+        }
+
+        /** This part if the text shows it as a whole, or else its parts: a toString() may write a list in its own way. */
+        Stream<Part> shownIn(String whole) {
+            return whole.contains(text) ? Stream.of(this) : parts.stream().flatMap(part -> part.shownIn(whole));
+        }
+    }
 
     /**
      * The text of a key.
@@ -60,7 +70,7 @@ record KeyText(String name, String stamp, boolean renamed) {
                 !whole.hadAddress && !whole.name.equals(text));
     }
 
-    /** @param around the text of the part that holds this one; null if all of this one belongs to the name */
+    /** @param around the text of the whole key; null if all of this part belongs to the name */
     private static Part part(@Nullable Object object, @Nullable String around, int depth) {
         if (object == null) {
             return new Part("null", "null", "-", false);
@@ -80,25 +90,27 @@ record KeyText(String name, String stamp, boolean renamed) {
         if (isAddress(object, text)) {
             boolean shown = around == null || around.contains(text);
             return shown || object.getClass().isArray()
-                    ? byContent(object, text, shown, depth)
+                    ? byContent(object, text, shown ? null : around, depth)
                     : new Part(text, text, "?", false);
         }
         boolean open = object instanceof Record || Fields.isContainer(object);
         List<Part> parts = new ArrayList<>();
         for (Object one : Fields.parts(object)) {
             if (open || (isSimple(one) && text.contains(String.valueOf(one)))) {
-                parts.add(part(one, text, depth + 1));
+                parts.add(part(one, around, depth + 1));
             }
         }
         if (object instanceof Set || object instanceof Map) {
             return sorted(object, text, parts);
         }
-        String name = respelled(text, parts);
+        String name = respelled(
+                text, parts.stream().flatMap(part -> part.shownIn(text)).toList());
         return new Part(
                 text,
                 name,
                 parts.isEmpty() ? quoted(name) : (open ? "" : quoted(name)) + exact(parts),
-                parts.stream().anyMatch(Part::hadAddress));
+                parts.stream().anyMatch(Part::hadAddress),
+                parts);
     }
 
     @SuppressWarnings("JavaUtilDate") // the application's choice
@@ -114,16 +126,20 @@ record KeyText(String name, String stamp, boolean renamed) {
                 || (field != null && field.getClass().isArray());
     }
 
-    private static Part byContent(Object object, String text, boolean shown, int depth) {
+    private static Part byContent(Object object, String text, @Nullable String around, int depth) {
         List<Part> parts = Fields.parts(object).stream()
-                .map(one -> part(one, shown ? null : "", depth + 1))
+                .map(one -> part(one, around, depth + 1))
                 .toList();
         boolean array = object.getClass().isArray();
         if (parts.isEmpty() && !array) {
             throw nameless(object);
         }
         return new Part(
-                text, (array ? "" : object.getClass().getSimpleName()) + names(parts, "[", "]"), exact(parts), shown);
+                text,
+                (array ? "" : object.getClass().getSimpleName()) + names(parts, "[", "]"),
+                exact(parts),
+                around == null || parts.stream().anyMatch(Part::hadAddress),
+                parts);
     }
 
     private static Part sorted(Object object, String text, List<Part> parts) {

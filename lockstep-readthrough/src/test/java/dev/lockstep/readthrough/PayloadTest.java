@@ -27,6 +27,15 @@ class PayloadTest {
     }
 
     @Test
+    void aStampOutlastsARefresh() {
+        String marked = Payload.marked(Payload.due(Payload.stamped("=a~b", "key", "a~b"), 17), 18, "b7");
+
+        assertThat(Payload.dueAt(marked)).isEqualTo(18);
+        assertThat(Payload.checked(marked, "key", TEXT)).isEqualTo("a~b");
+        assertThatThrownBy(() -> Payload.checked(marked, "other", TEXT)).hasMessageContaining("another key");
+    }
+
+    @Test
     void soDoesTheAbsenceOfOne() {
         String absent = Payload.of(null, TEXT);
         assertThat(absent).isEqualTo(Payload.ABSENT);

@@ -30,7 +30,8 @@ class RefusedIT {
                         .longestLoad(Duration.ofMinutes(2))
                         .waitForOthers(Duration.ofMinutes(2));
                 ReadThrough<Integer, Integer> prices = shop.cache("prices", ReadThroughIT::price, patient);
-                assertThat(prices.get(1)).isEqualTo(10);
+                Pod.awaitHit(prices, 1, 10);
+                long loads = prices.stats().loads();
 
                 server.command("ACL", "SETUSER", "shop", "-eval");
                 ReadThrough<Integer, Integer> unnamed = shop.cache("unnamed", ReadThroughIT::price, patient);
@@ -42,7 +43,7 @@ class RefusedIT {
                 });
                 assertThat(reads).succeedsWithin(Duration.ofSeconds(30));
                 assertThat(prices.get(1)).isEqualTo(10);
-                assertThat(prices.stats().loads()).isEqualTo(4);
+                assertThat(prices.stats().loads()).isEqualTo(loads + 3);
 
                 server.command("ACL", "SETUSER", "shop", "+eval");
                 await().untilAsserted(() -> {

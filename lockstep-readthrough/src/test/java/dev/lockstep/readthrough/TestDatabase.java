@@ -25,9 +25,9 @@ public final class TestDatabase {
     private static LocalDatabase server;
 
     final Database kind;
-    private final String url;
+    final String url;
 
-    private TestDatabase(String url) {
+    TestDatabase(String url) {
         this.url = url;
         try (Connection connection = open()) {
             kind = Database.of(connection);
@@ -68,7 +68,7 @@ public final class TestDatabase {
         return server;
     }
 
-    private static TestDatabase onServer() {
+    static TestDatabase onServer() {
         return new TestDatabase(emptyOnServer());
     }
 

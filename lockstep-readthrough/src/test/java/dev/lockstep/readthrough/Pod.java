@@ -1,0 +1,105 @@
+package dev.lockstep.readthrough;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.AppenderBase;
+import dev.lockstep.client.Lockstep;
+import dev.lockstep.local.LocalRedis;
+import java.lang.reflect.Proxy;
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CopyOnWriteArrayList;
+import javax.sql.DataSource;
+import org.slf4j.LoggerFactory;
+
+/** An application with a Redis of its own, built from the public API alone. Closes what it has opened. */
+final class Pod implements AutoCloseable {
+
+    static final CacheSpec<Integer> NUMBERS = CacheSpec.json(Integer.class);
+
+    private final Deque<AutoCloseable> open = new ArrayDeque<>();
+    final Lockstep redis =
+            add(Lockstep.connect(add(LocalRedis.standalone().start()).uri()));
+    /** Of all tests that run meanwhile: look for the name of a cache. */
+    final List<String> log = new CopyOnWriteArrayList<>();
+
+    Pod() {
+        Logger logger = (Logger) LoggerFactory.getLogger(CachedDatabase.class);
+        AppenderBase<ILoggingEvent> lines = new AppenderBase<>() {
+            @Override
+            protected void append(ILoggingEvent event) {
+                log.add(event.getFormattedMessage());
+            }
+        };
+        lines.start();
+        logger.addAppender(lines);
+        open.push(() -> logger.detachAppender(lines));
+    }
+
+    <T extends AutoCloseable> T add(T resource) {
+        open.push(resource);
+        return resource;
+    }
+
+    CachedDatabase beside(TestDatabase database) {
+        return add(CachedDatabase.of(redis, add(database.pool(4))));
+    }
+
+    ReadThrough<Integer, Integer> prices(TestDatabase database, String name) throws SQLException {
+        return beside(database).cache(name, ReadThroughIT::price, NUMBERS);
+    }
+
+    Connection transaction(TestDatabase database) throws SQLException {
+        Connection transaction = add(database.open());
+        transaction.setAutoCommit(false);
+        return transaction;
+    }
+
+    static TestDatabase withProducts(TestDatabase database) {
+        ReadThroughIT.products(database);
+        return database;
+    }
+
+    static DataSource source(Callable<Connection> connections) {
+        return (DataSource) Proxy.newProxyInstance(
+                Pod.class.getClassLoader(),
+                new Class<?>[] {DataSource.class},
+                (proxy, method, arguments) -> connections.call());
+    }
+
+    static void commit(Connection transaction, ReadThrough<Integer, Integer> prices, int id, int price)
+            throws SQLException {
+        transaction.setAutoCommit(false);
+        ReadThroughIT.setPrice(transaction, id, price);
+        prices.changing(transaction, id);
+        transaction.commit();
+    }
+
+    /** Reads until the value comes from the cache. Each read must give it. */
+    static <K, V> void awaitHit(ReadThrough<K, V> cache, K key, V value) {
+        await().pollDelay(Duration.ZERO).atMost(Duration.ofSeconds(30)).until(() -> {
+            long hits = cache.stats().hits();
+            assertThat(cache.get(key)).isEqualTo(value);
+            return cache.stats().hits() > hits;
+        });
+    }
+
+    @Override
+    public void close() {
+        while (!open.isEmpty()) {
+            try {
+                open.pop().close();
+            } catch (Exception e) {
+                throw new IllegalStateException(e);
+            }
+        }
+    }
+}

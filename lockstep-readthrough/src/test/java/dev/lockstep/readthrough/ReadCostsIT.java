@@ -1,0 +1,77 @@
+package dev.lockstep.readthrough;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import java.sql.Connection;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.junit.jupiter.api.AutoClose;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+
+/** Keys that are changed all the time, and values that take long to load. */
+class ReadCostsIT {
+
+    @AutoClose
+    private final Pod pod = new Pod();
+
+    private final TestDatabase database = Pod.withProducts(TestDatabase.h2());
+
+    private ReadThrough<Integer, Integer> slow(String name, long millis, CacheSpec<Integer> spec) throws SQLException {
+        return pod.beside(database)
+                .cache(
+                        name,
+                        (connection, id) -> {
+                            Thread.sleep(millis);
+                            return id;
+                        },
+                        spec);
+    }
+
+    @Test
+    void aKeyThatIsChangedAllTheTimeGoesPastTheCacheUntilThatEnds() throws Exception {
+        var prices = pod.prices(database, "busy");
+        Connection writer = pod.transaction(database);
+        AtomicInteger price = new AtomicInteger();
+
+        await().pollInterval(Duration.ofMillis(1))
+                .atMost(Duration.ofSeconds(30))
+                .until(() -> {
+                    Pod.commit(writer, prices, 1, price.incrementAndGet());
+                    assertThat(prices.get(1)).isEqualTo(price.get());
+                    return pod.log.stream().anyMatch(line -> line.startsWith("A key of the cache busy"))
+                            && pod.redis.primary().sync().get("busy:1") == null;
+                });
+
+        Pod.awaitHit(prices, 1, price.get());
+    }
+
+    @Test
+    @Tag("long")
+    void aLoadOutlastsItsFirstClaimAndServesThoseThatWait() throws Exception {
+        var reports = slow("reports", 6_000, Pod.NUMBERS);
+        CompletableFuture<Integer> first = CompletableFuture.supplyAsync(() -> reports.get(1));
+        await().until(() -> reports.stats().loads() == 1);
+
+        assertThat(reports.get(1)).isEqualTo(first.get());
+
+        assertThat(reports.stats().hits()).isEqualTo(1);
+    }
+
+    @Test
+    void aLoadThatTakesTooLongIsLoggedAndNobodyWaitsForTheNext() throws Exception {
+        var reports = slow("endless", 300, Pod.NUMBERS.longestLoad(Duration.ofMillis(100)));
+
+        await().until(() -> reports.get(1) == 1
+                && pod.log.stream()
+                        .anyMatch(
+                                line -> line.matches("A value of the cache endless took .* longestLoad is 100 ms.*")));
+
+        try (Lookup<Integer> next = reports.lookUp(1)) {
+            assertThat(next.mayFill()).isFalse();
+        }
+    }
+}
