@@ -38,6 +38,8 @@
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-11-22T00:00:00Z</project.build.outputTimestamp>
     <lettuce.version>7.5.2.RELEASE</lettuce.version>
+    <!-- The Netty that Lettuce asks for has published vulnerabilities. Not in lockstep-bom: Spring Boot 3.5 needs Netty 4.1. -->
+    <netty.version>4.2.21.Final</netty.version>
     <errorprone.version>2.42.0</errorprone.version>
     <nullaway.version>0.14.3</nullaway.version>
     <!-- Run every test against another server with -Dlockstep.server-bin=/usr/bin/valkey-server -->
@@ -59,6 +61,13 @@
         <groupId>org.junit</groupId>
         <artifactId>junit-bom</artifactId>
         <version>6.1.3</version>
+        <type>pom</type>
+        <scope>import</scope>
+      </dependency>
+      <dependency>
+        <groupId>io.netty</groupId>
+        <artifactId>netty-bom</artifactId>
+        <version>${netty.version}</version>
         <type>pom</type>
         <scope>import</scope>
       </dependency>
@@ -453,26 +462,6 @@
   </build>
 
   <profiles>
-    <profile>
-      <!-- See .ci/frameworks: another Netty than the one that Lettuce asks for, as frameworks bring it. -->
-      <id>other-netty</id>
-      <activation>
-        <property>
-          <name>netty.version</name>
-        </property>
-      </activation>
-      <dependencyManagement>
-        <dependencies>
-          <dependency>
-            <groupId>io.netty</groupId>
-            <artifactId>netty-bom</artifactId>
-            <version>${netty.version}</version>
-            <type>pom</type>
-            <scope>import</scope>
-          </dependency>
-        </dependencies>
-      </dependencyManagement>
-    </profile>
     <profile>
       <id>long-tests</id>
       <properties>

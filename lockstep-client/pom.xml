@@ -17,6 +17,23 @@
       <groupId>dev.lockstep</groupId>
       <artifactId>lockstep-topology</artifactId>
     </dependency>
+    <!-- All that Lettuce names of Netty, so that a program gets our newer version throughout, unless it manages its own. -->
+    <dependency>
+      <groupId>io.netty</groupId>
+      <artifactId>netty-common</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.netty</groupId>
+      <artifactId>netty-handler</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.netty</groupId>
+      <artifactId>netty-resolver-dns</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.netty</groupId>
+      <artifactId>netty-transport</artifactId>
+    </dependency>
     <dependency>
       <!-- @GuardedBy, which the compiler's checks read, and nobody who uses the client needs. -->
       <groupId>com.google.errorprone</groupId>

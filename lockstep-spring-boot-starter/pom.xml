@@ -18,6 +18,7 @@
     <spring-boot.version>3.5.16</spring-boot.version>
     <!-- What that release brings. -->
     <lettuce.version>6.6.0.RELEASE</lettuce.version>
+    <netty.version>4.1.135.Final</netty.version>
     <spring.version>6.2.19</spring.version>
   </properties>
 
@@ -218,7 +219,10 @@
                   <excludes>
                     <!-- An application's Spring Boot chooses: .ci/frameworks runs the client's tests with these. -->
                     <exclude>io.lettuce:lettuce-core</exclude>
-                    <exclude>io.netty:*</exclude>
+                    <exclude>io.netty:netty-common</exclude>
+                    <exclude>io.netty:netty-handler</exclude>
+                    <exclude>io.netty:netty-resolver-dns</exclude>
+                    <exclude>io.netty:netty-transport</exclude>
                   </excludes>
                 </requireUpperBoundDeps>
               </rules>
