@@ -29,7 +29,17 @@ import org.junit.jupiter.params.provider.MethodSource;
 class ReleasedApiTest {
 
     /** Those that users have on their class path. */
-    private static final List<String> MODULES = List.of("local", "topology", "client", "nearcache", "sync", "drill");
+    private static final List<String> MODULES = List.of(
+            "local",
+            "topology",
+            "client",
+            "nearcache",
+            "readthrough",
+            "sync",
+            "doctor",
+            "drill",
+            "spring-boot-starter",
+            "spring-boot-test");
 
     private static final Path RELEASED = Repository.ROOT.resolve("examples/src/test/resources/released");
 

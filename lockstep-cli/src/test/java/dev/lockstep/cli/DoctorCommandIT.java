@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
+import java.io.IOException;
 import org.junit.jupiter.api.Test;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -11,7 +12,7 @@ import tools.jackson.databind.json.JsonMapper;
 class DoctorCommandIT {
 
     @Test
-    void each_finding_has_its_cure_and_the_exit_code_says_how_bad_it_is() {
+    void each_finding_has_its_cure_and_the_exit_code_says_how_bad_it_is() throws IOException {
         try (LocalDeployment group = LocalRedis.sentinel().password("s3cret").start()) {
             Run well = Run.of("doctor", group.uri());
             assertThat(well.out())
@@ -28,6 +29,7 @@ class DoctorCommandIT {
             JsonNode finding = JsonMapper.shared().readTree(ill.out()).at("/deployments/0/findings/0");
             assertThat(finding.at("/code").asString()).isEqualTo("passwords-differ");
             assertThat(finding.at("/severity").asString()).isEqualTo("ERROR");
+            Released.holds("doctor", ill);
         }
     }
 

@@ -94,6 +94,7 @@ class DrillIT {
         assertThat(facts.get("schemaVersion").asInt()).isEqualTo(1);
         assertThat(facts.get("verdict").asString()).as(run.out() + run.err()).isEqualTo("VALID");
         assertThat(run.code()).isZero();
+        Released.holds("drill-database", run, "verdict", "reasons", "failures");
         assertThat(facts.get("caches"))
                 .extracting(cache -> cache.get("name").asString())
                 .containsExactly("never older", "soon equal", "evict after commit", "delayed double delete");
