@@ -245,14 +245,15 @@ class DatabaseFaultsIT {
 
     /**
      * MariaDB and MySQL keep the connections to the old primary, and a pool hands them out for half an hour, with or without a cache.
-     * So an administrator ends them, after a time in which readers use them.
+     * So an administrator ends them, after a time in which readers use them. With PostgreSQL a pool may have connected to the old
+     * primary just before the address moved.
      */
     private static void switchOver(DatabasePair pair) {
         pair.switchOver();
         if (Shop.ON_MYSQL) {
             await().pollDelay(Duration.ofSeconds(4)).until(() -> true);
-            pair.replica().endConnections(DatabasePair.USER);
         }
+        pair.replica().endConnections(DatabasePair.USER);
     }
 
     private void awaitHits() {
