@@ -2,6 +2,7 @@ package dev.lockstep.spring.database;
 
 import dev.lockstep.readthrough.CachedDatabase;
 import dev.lockstep.readthrough.Changes;
+import dev.lockstep.readthrough.DatabaseException;
 import java.lang.reflect.Field;
 import java.nio.charset.StandardCharsets;
 import java.sql.Connection;
@@ -34,14 +35,22 @@ final class JdbcSource implements Source {
     private final int isolation;
     private final boolean inAutocommit;
     private final boolean routed;
+    private final boolean known;
     private final Set<Connection> asked = Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
 
-    private JdbcSource(DataSource source, CachedDatabase caches, int isolation, boolean inAutocommit, boolean routed) {
+    private JdbcSource(
+            DataSource source,
+            CachedDatabase caches,
+            int isolation,
+            boolean inAutocommit,
+            boolean routed,
+            boolean known) {
         this.source = source;
         this.caches = caches;
         this.isolation = isolation;
         this.inAutocommit = inAutocommit;
         this.routed = routed;
+        this.known = known;
     }
 
     /** The DataSource whose connections transactions have. */
@@ -52,10 +61,21 @@ final class JdbcSource implements Source {
     }
 
     static JdbcSource of(DataSource source, CachedDatabase caches) throws SQLException {
+        boolean known = isKnown(source);
         try (Connection any = source.getConnection()) {
             boolean routed =
                     ROUTED.matcher(String.valueOf(any.getMetaData().getURL())).find();
-            return new JdbcSource(source, caches, any.getTransactionIsolation(), any.getAutoCommit(), routed);
+            return new JdbcSource(source, caches, any.getTransactionIsolation(), any.getAutoCommit(), routed, known);
+        }
+    }
+
+    /** Lockstep has a migration for each kind of database that it knows. */
+    private static boolean isKnown(DataSource source) throws SQLException {
+        try {
+            CachedDatabase.migration(source);
+            return true;
+        } catch (DatabaseException e) {
+            return false;
         }
     }
 
@@ -113,6 +133,11 @@ final class JdbcSource implements Source {
         } catch (SQLException e) {
             // It is broken, and will answer no load.
         }
+    }
+
+    @Override
+    public boolean canBeAsked() {
+        return known;
     }
 
     @Override

@@ -19,7 +19,6 @@ final class Load {
     private final @Nullable Object connection;
     private final boolean older;
     private final boolean apart;
-    private final boolean neverOlder;
     private final Set<Connection> unasked = Collections.newSetFromMap(new IdentityHashMap<>(2));
     private boolean asked;
     private boolean wasApart;
@@ -38,7 +37,6 @@ final class Load {
         connection = source.inUse();
         older = connection != null;
         this.apart = apart;
-        neverOlder = cache.level() == LockstepDatabaseProperties.Level.NEVER_OLDER;
     }
 
     /** Whether it is known before the load that the value will not be kept. */
@@ -49,7 +47,7 @@ final class Load {
     /** The method makes a statement. The connection of a transaction is asked before its commit, or when the method returns. */
     void uses(Source of, Connection used) {
         boolean inTransaction = TransactionSynchronizationManager.isActualTransactionActive() && source.inUse() != null;
-        if (neverOlder && of == source && !inTransaction) {
+        if (of == source && !inTransaction) {
             unasked.add(used);
         }
     }
@@ -83,12 +81,12 @@ final class Load {
     }
 
     private boolean mayShow() {
-        boolean held = older || (neverOlder && source.inUse() != null);
+        boolean held = older || (source.canBeAsked() && source.inUse() != null);
         return held ? source.mayShow(older) : asked || mayShowUnseen();
     }
 
     private boolean mayShowUnseen() {
-        return !neverOlder || source.caches().mayKeepWhatWasReadByAnyConnection();
+        return source.caches().mayKeepWhatWasReadByAnyConnection();
     }
 
     /** The method has come to its end on another thread, whose transactions nobody has watched. */

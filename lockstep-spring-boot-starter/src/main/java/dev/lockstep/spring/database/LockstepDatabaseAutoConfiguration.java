@@ -59,18 +59,9 @@ public class LockstepDatabaseAutoConfiguration {
         }
     }
 
-    static class NeverOlder implements Condition {
-
-        @Override
-        public boolean matches(ConditionContext context, AnnotatedTypeMetadata metadata) {
-            return !caches(context.getEnvironment(), Level.NEVER_OLDER::equals).isEmpty();
-        }
-    }
-
-    /** Only a cache that is never older has to know which server answers each load. */
+    /** Lets the caches see which server answers each load. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(name = {LIBRARY, "org.springframework.jdbc.core.JdbcTemplate"})
-    @Conditional(NeverOlder.class)
     static class Watching {
 
         @Bean

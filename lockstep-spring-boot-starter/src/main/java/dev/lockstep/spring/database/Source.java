@@ -27,6 +27,9 @@ interface Source extends AutoCloseable {
      */
     boolean mayShow(boolean older);
 
+    /** Whether it can say which server answers. A cache that is soon-equal also works beside those that cannot. */
+    boolean canBeAsked();
+
     /** Whether a load on another thread may go to another server, such as a replica. */
     boolean hasOtherServers();
 

@@ -51,7 +51,7 @@ final class Sources implements AutoCloseable {
             open.put(source, one);
             beans.registerDependentBean(name, BEAN); // so that its connections are given back in time
         }
-        if (level == Level.NEVER_OLDER && one instanceof JdbcSource jdbc) {
+        if (one.canBeAsked() && one instanceof JdbcSource jdbc) {
             beans.getBeanProvider(ConnectionWatch.class).ifAvailable(watch -> watch.add(source, jdbc));
         }
         return one;

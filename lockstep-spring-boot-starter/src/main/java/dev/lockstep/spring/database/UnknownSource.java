@@ -38,6 +38,11 @@ record UnknownSource(CachedDatabase caches) implements Source {
     }
 
     @Override
+    public boolean canBeAsked() {
+        return false;
+    }
+
+    @Override
     public boolean hasOtherServers() {
         return false;
     }

@@ -103,6 +103,7 @@ class KeysAndValuesIT {
                 same(cache, new SimpleKey(1, new Digest(new byte[] {1})), new SimpleKey(1, new Digest(new byte[] {1})));
                 same(cache, new SimpleKey(1, new int[] {2}), new SimpleKey(1, new int[] {2}));
                 same(cache, new SimpleKey(1, new Sku()), new SimpleKey(1, new Sku()));
+                same(cache, List.of(1, new Digest(new byte[] {1})), List.of(1, new Digest(new byte[] {1})));
                 same(cache, new Sku(), new Sku());
                 evicts(cache, new LinkedHashSet<>(List.of(1, 2)), new LinkedHashSet<>(List.of(2, 1)));
                 evicts(cache, new BigDecimal("1.5"), new BigDecimal("1.50"));

@@ -13,9 +13,10 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntUnaryOperator;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.Tag;
-import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.cache.Cache;
 import org.springframework.cache.annotation.Cacheable;
 import org.springframework.context.ConfigurableApplicationContext;
@@ -91,15 +92,16 @@ class ReplicaLoadsIT {
         }
     }
 
-    private static ConfigurableApplicationContext start(LocalDeployment redis, DatabasePair pair, Class<?> readers) {
+    private static ConfigurableApplicationContext start(
+            LocalDeployment redis, DatabasePair pair, Class<?> readers, String level) {
         Shop.prepare(pair);
         return Shop.start(
                 redis,
                 pair.url(),
                 readers,
-                "lockstep.cache.prices.database=never-older",
-                "lockstep.cache.jpa.database=never-older",
-                "lockstep.cache.mybatis.database=never-older");
+                "lockstep.cache.prices.database=" + level,
+                "lockstep.cache.jpa.database=" + level,
+                "lockstep.cache.mybatis.database=" + level);
     }
 
     /** Those whose connections the cache sees. */
@@ -122,11 +124,12 @@ class ReplicaLoadsIT {
                 }));
     }
 
-    @Test
-    void eachLoadIsAskedWhereItWasAnswered() {
+    @ParameterizedTest
+    @ValueSource(strings = {"never-older", "soon-equal"})
+    void eachLoadIsAskedWhereItWasAnswered(String level) {
         try (LocalDeployment redis = LocalRedis.standalone().start();
                 DatabasePair pair = Shop.pair();
-                ConfigurableApplicationContext shop = start(redis, pair, DivertedReaders.class)) {
+                ConfigurableApplicationContext shop = start(redis, pair, DivertedReaders.class, level)) {
             ThreadLocal<String> elsewhere = shop.getBean(Diverted.class).elsewhere;
             String replica = pair.replica().url(DatabasePair.DATABASE, DatabasePair.USER);
             Shop.Prices prices = shop.getBean(Shop.Prices.class);
@@ -156,12 +159,13 @@ class ReplicaLoadsIT {
         }
     }
 
-    @Test
-    void nothingIsKeptThatPgpoolHasReadFromAReplica() {
+    @ParameterizedTest
+    @ValueSource(strings = {"never-older", "soon-equal"})
+    void nothingIsKeptThatPgpoolHasReadFromAReplica(String level) {
         assumeThat(Shop.PGPOOL).as("-Dlockstep.pgpool-bin").isNotEmpty();
         try (LocalDeployment redis = LocalRedis.standalone().start();
                 DatabasePair pair = DatabasePair.behindPgpool(Path.of(Shop.PGPOOL));
-                ConfigurableApplicationContext shop = start(redis, pair, Readers.class)) {
+                ConfigurableApplicationContext shop = start(redis, pair, Readers.class, level)) {
             Shop.Prices prices = shop.getBean(Shop.Prices.class);
             new Reader(
                             "another thread",
