@@ -31,7 +31,7 @@ class DatabaseCostsIT {
 
         assertThat(evidence.sheets()).hasSize(7);
         assertThat(statements(evidence.sheets().get(0))).isEqualTo(List.of(0L, 0L, 0L, 0L));
-        assertThat(statements(evidence.sheets().get(2))).isEqualTo(List.of(3L, 1L, 1L, 1L));
+        assertThat(statements(evidence.sheets().get(2))).isEqualTo(List.of(3L, 2L, 1L, 1L));
         assertThat(statements(evidence.sheets().get(4))).isEqualTo(List.of(3L, 1L, 1L, 1L));
         assertThat(text.toString(StandardCharsets.UTF_8)).contains("| write, 16 callers | ");
     }

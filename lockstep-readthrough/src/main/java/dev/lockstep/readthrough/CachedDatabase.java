@@ -44,7 +44,7 @@ public final class CachedDatabase implements AutoCloseable {
     private final DataSource database;
     private final DataSource own;
     private final Sources sources;
-    private final Origins origins = new Origins(this::primary);
+    private final Origins origins = new Origins(this::primary, System::nanoTime);
     private final ThreadPoolExecutor refreshers = Refreshes.threads();
     private final List<Near<?, ?>> nears = new ArrayList<>();
     private volatile @Nullable Transactions transactions;
@@ -127,8 +127,7 @@ public final class CachedDatabase implements AutoCloseable {
                 .repairing(neverOlder ? RepairPolicy.IGNORE : RepairPolicy.INVALIDATE);
         Texts texts = new Texts(name, view.within(READ_PATIENCE), !neverOlder);
         Cells cells = new Cells(name);
-        Loads<K, V> loads =
-                new Loads<>(database, loader, spec.codec(), guard == null ? null : guard.primary(), sources.clock());
+        Loads<K, V> loads = new Loads<>(database, loader, spec, origins, sources.clock());
         Parts<K, V> parts = new Parts<>(cells, spec, gate(guard, cells, texts), texts, loads, sources, new Warnings());
         Refreshes<K, V> refreshes = new Refreshes<>(parts, refreshers);
         Near<K, V> near = near(parts, refreshes, guard);
@@ -181,8 +180,7 @@ public final class CachedDatabase implements AutoCloseable {
      * behind a proxy that was seen to send reads to replicas, and for an hour after a sign that connections lead to a replica.
      */
     public boolean mayKeepWhatWasReadByAnyConnection() {
-        Primary primary = primary();
-        return primary == null || primary.answersAll();
+        return origins.areAllPublic();
     }
 
     private synchronized <K, V> @Nullable Near<K, V> near(

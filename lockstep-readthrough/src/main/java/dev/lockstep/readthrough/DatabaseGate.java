@@ -6,16 +6,19 @@ import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
+import java.sql.Connection;
 import java.sql.SQLException;
-import java.sql.SQLTransientConnectionException;
+import java.sql.SQLTransientException;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
@@ -33,6 +36,7 @@ final class DatabaseGate implements Gate, AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(DatabaseGate.class);
 
     private static final long CALM = Belief.LASTS / 3;
+    private static final long LONGEST_CHANGE = TimeUnit.SECONDS.toNanos(3);
     private static final long BUSY = TimeUnit.MILLISECONDS.toNanos(20);
 
     private final Supplier<Topology> redis;
@@ -45,7 +49,7 @@ final class DatabaseGate implements Gate, AutoCloseable {
     private final GateTable table;
     private final Leases leases;
     private final OwnConnection connection;
-    private final Rounds<Boolean, Belief> readings = new Rounds<>(all -> update(Belief::gate));
+    private final Rounds<Boolean, GateRow> readings = new Rounds<>(all -> read());
     private final Rounds<BitSet, BitSet> questions = new Rounds<>(this::ask);
     private final Contest contest = new Contest();
     private final Semaphore wakeUp = new Semaphore(0);
@@ -59,6 +63,8 @@ final class DatabaseGate implements Gate, AutoCloseable {
     private volatile Map.Entry<String, GateState> parsed = Map.entry("", GateState.NEW);
     /** A writer was at another server that accepts writes: the database's address may lead there by now. */
     private volatile boolean doubted;
+
+    private volatile String refused = "";
     /** False while the thread waits for the database, and if that was in vain. */
     private volatile boolean answers = true;
 
@@ -84,7 +90,7 @@ final class DatabaseGate implements Gate, AutoCloseable {
             connection.open();
             database = connection.use(Database::of);
             schema = connection.use(database::schema);
-            primary = new Primary(database, clock);
+            primary = new Primary(database, clock, true);
             locks = new Locks(database, schema);
             table = new GateTable(database);
             connection.use(one -> {
@@ -128,7 +134,9 @@ final class DatabaseGate implements Gate, AutoCloseable {
             return null; // the reader would wait for a silent server, and then again for its load
         }
         try {
-            return asked(readings, true).gate();
+            return asked(readings, true).counts()
+                    ? Objects.requireNonNull(belief).gate()
+                    : null;
         } catch (SQLException e) {
             return null;
         }
@@ -146,9 +154,9 @@ final class DatabaseGate implements Gate, AutoCloseable {
         mustBeOpen();
         try {
             update(known -> leases.begun(known.gate(), cache, millis));
-        } catch (SQLTransientConnectionException e) {
-            leases.begun(
-                    last(), cache, millis); // the thread writes it once it has a connection; near hits begin after that
+        } catch (SQLTransientException e) {
+            // The thread writes it once it can; near hits begin after that.
+            leases.begun(last(), cache, millis);
         }
     }
 
@@ -170,7 +178,9 @@ final class DatabaseGate implements Gate, AutoCloseable {
 
     /** For a writer: what the gate says after this was called. */
     Belief fresh() throws SQLException {
-        asked(readings, true);
+        if (!asked(readings, true).counts()) {
+            notice();
+        }
         return latest();
     }
 
@@ -203,10 +213,13 @@ final class DatabaseGate implements Gate, AutoCloseable {
         try {
             fresh();
         } catch (SQLException e) {
-            return; // the primary is changing, and the writer has found the new one first
+            if (!server.equals(refused)) {
+                return; // the primary is changing, and the writer has found the new one first
+            }
         }
         if (!server.equals(primary.server())) {
             doubted = true;
+            refused = server;
             throw new DatabaseException(
                     "This connection leads to another database (" + server + ") than the cache's own ("
                             + primary.server()
@@ -275,24 +288,50 @@ final class DatabaseGate implements Gate, AutoCloseable {
 
     /** Reads the row, changes it if it has to be changed, and so on until it is as it should be. */
     private Belief update(Function<Belief, GateState> decision) throws SQLException {
-        return connection.use(own -> {
-            while (true) {
-                long asked = clock.getAsLong();
-                GateRow row = table.read(own);
-                primary.isAt(table.server());
-                GateState state = parse(row.state());
-                if (!row.counts()) {
-                    table.change(own, row, anew(state).text());
-                    continue;
-                }
-                Belief known = told(state, asked, belief == null && table.isOld(own, row));
-                GateState next = decision.apply(known);
-                if (next.equals(state)) {
-                    return known;
-                }
-                table.change(own, row, next.text());
+        long until = clock.getAsLong() + LONGEST_CHANGE;
+        while (true) {
+            Optional<Belief> known = connection.use(own -> tryUpdate(own, decision));
+            if (known.isPresent()) {
+                return known.get();
             }
-        });
+            if (clock.getAsLong() - until > 0) {
+                throw new SQLTransientException(
+                        "The row of lockstep_gate cannot be changed: an open transaction holds it. Roll back, and try again");
+            }
+            LockSupport.parkNanos(BUSY); // others use the connection meanwhile
+        }
+    }
+
+    /** Empty if a transaction holds the row. */
+    private Optional<Belief> tryUpdate(Connection own, Function<Belief, GateState> decision) throws SQLException {
+        while (true) {
+            GateRow row = read(own);
+            Belief known = row.counts() ? belief : null;
+            GateState next = known == null ? renewed(own, parse(row.state())) : decision.apply(known);
+            if (known != null && next.equals(known.gate())) {
+                return Optional.of(known);
+            }
+            if (table.isHeld(own)) {
+                return Optional.empty();
+            }
+            table.change(own, row, next.text());
+        }
+    }
+
+    private GateRow read() throws SQLException {
+        return connection.use(own -> read(own));
+    }
+
+    private GateRow read(Connection own) throws SQLException {
+        long asked = clock.getAsLong();
+        GateRow row = table.read(own);
+        primary.isAt(table.server());
+        if (row.counts()) {
+            told(parse(row.state()), asked, belief == null && table.isOld(own, row));
+        } else if (latest != null) {
+            heard(row.state(), asked);
+        }
+        return row;
     }
 
     private static GateState parse(String state) throws DatabaseException {
@@ -304,7 +343,7 @@ final class DatabaseGate implements Gate, AutoCloseable {
     }
 
     /** @param old whether it has said so for longer than anybody believes anything */
-    private synchronized Belief told(GateState state, long asked, boolean old) {
+    private synchronized void told(GateState state, long asked, boolean old) {
         Belief before = belief;
         long now = clock.getAsLong();
         Belief after = before == null
@@ -312,7 +351,6 @@ final class DatabaseGate implements Gate, AutoCloseable {
                 : before.told(state, asked, now);
         belief = after;
         latest = before == null ? after : latest().told(state, asked, now);
-        return after;
     }
 
     private GateState decision(Belief known) {
@@ -328,12 +366,13 @@ final class DatabaseGate implements Gate, AutoCloseable {
     }
 
     /** Nobody believes in what the gate said, so there is nothing to wait for. */
-    private GateState anew(GateState old) {
+    private GateState renewed(Connection own, GateState old) throws SQLException {
         GateState state = old.renewed(numbers.get());
         for (Sight sight : sights()) {
             state = state.named(sight.slots(), sight.history(), numbers.get());
         }
-        return old.equals(GateState.NEW) || old.allowsRenamedKeys() ? state.with(Lease.NO_FIRST_RELEASE) : state;
+        boolean alone = old.allowsRenamedKeys() || (old.equals(GateState.NEW) && !table.hidesFirstRelease(own));
+        return alone ? state.with(Lease.NO_FIRST_RELEASE) : state;
     }
 
     private List<Sight> sights() {

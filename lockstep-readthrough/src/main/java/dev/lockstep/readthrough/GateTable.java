@@ -112,12 +112,32 @@ final class GateTable {
         return known.mark;
     }
 
+    /** Whether the first release could go on with a new gate and not renew it, which would hide that it is there. */
+    boolean hidesFirstRelease(Connection own) throws SQLException {
+        return database.isMysql()
+                && !engineOfAlive(own).isEmpty()
+                && Sql.is(own, "exists (select 1 from lockstep_alive)");
+    }
+
+    private static String engineOfAlive(Connection own) throws SQLException {
+        return Sql.text(
+                own,
+                "select engine from information_schema.tables where table_schema = database() and table_name = 'lockstep_alive'");
+    }
+
+    /** Whether a change would have to wait: a writer may hold the row, and may itself wait for this connection. */
+    boolean isHeld(Connection own) throws SQLException {
+        try {
+            return Sql.text(own, "select id from lockstep_gate where id = 1 for update skip locked")
+                    .isEmpty();
+        } catch (SQLException e) {
+            throw Refusals.explained(database, e);
+        }
+    }
+
     /** How the first release notices a crash of MySQL. Never write that table: a replica that has lost the row stops. */
     private static boolean isAliveInMemory(Connection own, long version) throws SQLException {
-        return Sql.is(
-                        own,
-                        "exists (select 1 from information_schema.tables where table_schema = database()"
-                                + " and table_name = 'lockstep_alive' and engine = 'MEMORY')")
+        return engineOfAlive(own).equals("MEMORY")
                 && Sql.is(
                         own,
                         "exists (select 1 from lockstep_alive where server = @@server_id and since <= " + version

@@ -2,8 +2,10 @@ package dev.lockstep.readthrough;
 
 import java.math.BigDecimal;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.Date;
+import java.util.IdentityHashMap;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.List;
@@ -63,21 +65,30 @@ record KeyText(String name, String stamp, boolean renamed) {
         if (isAddress(key, text)) {
             throw nameless(key);
         }
-        Part whole = part(key, text, 0);
+        Part whole = part(key, text, Collections.newSetFromMap(new IdentityHashMap<>()));
         return new KeyText(
                 whole.name,
                 whole.exact.equals(quoted(whole.name)) ? "" : Digest.of(whole.exact),
                 !whole.hadAddress && !whole.name.equals(text));
     }
 
-    /** @param around the text of the whole key; null if all of this part belongs to the name */
-    private static Part part(@Nullable Object object, @Nullable String around, int depth) {
-        if (object == null) {
+    /**
+     * @param around the text of the whole key; null if all of this part belongs to the name
+     * @param holders the objects that this one is a part of
+     */
+    private static Part part(@Nullable Object object, @Nullable String around, Set<Object> holders) {
+        if (object == null || !holders.add(object)) {
             return new Part("null", "null", "-", false);
         }
-        if (depth > DEEPEST) {
+        if (holders.size() > DEEPEST) {
             throw nameless(object);
         }
+        Part part = describe(object, around, holders);
+        holders.remove(object);
+        return part;
+    }
+
+    private static Part describe(Object object, @Nullable String around, Set<Object> holders) {
         String text = object.toString();
         if (object instanceof BigDecimal decimal) {
             BigDecimal least = decimal.stripTrailingZeros();
@@ -87,20 +98,22 @@ record KeyText(String name, String stamp, boolean renamed) {
         if (object instanceof Date date) {
             return new Part(text, text, quoted(text) + millis(date), false);
         }
-        if (isAddress(object, text)) {
+        boolean hashed = isAddress(object, text);
+        // A hashCode() of the class' own gives the same text in every process.
+        if (hashed && object.hashCode() == System.identityHashCode(object)) {
             boolean shown = around == null || around.contains(text);
             return shown || object.getClass().isArray()
-                    ? byContent(object, text, shown ? null : around, depth)
+                    ? byContent(object, text, shown ? null : around, holders)
                     : new Part(text, text, "?", false);
         }
         boolean open = object instanceof Record || Fields.isContainer(object);
         List<Part> parts = new ArrayList<>();
         for (Object one : Fields.parts(object)) {
-            if (open || (isSimple(one) && text.contains(String.valueOf(one)))) {
-                parts.add(part(one, around, depth + 1));
+            if (open || (isSimple(one) && (hashed || text.contains(String.valueOf(one))))) {
+                parts.add(part(one, around, holders));
             }
         }
-        if (object instanceof Set || object instanceof Map) {
+        if ((object instanceof Set || object instanceof Map) && isUsual(text, parts)) {
             return sorted(object, text, parts);
         }
         String name = respelled(
@@ -108,7 +121,7 @@ record KeyText(String name, String stamp, boolean renamed) {
         return new Part(
                 text,
                 name,
-                parts.isEmpty() ? quoted(name) : (open ? "" : quoted(name)) + exact(parts),
+                parts.isEmpty() ? quoted(name) : quoted(name) + exact(parts),
                 parts.stream().anyMatch(Part::hadAddress),
                 parts);
     }
@@ -126,9 +139,9 @@ record KeyText(String name, String stamp, boolean renamed) {
                 || (field != null && field.getClass().isArray());
     }
 
-    private static Part byContent(Object object, String text, @Nullable String around, int depth) {
+    private static Part byContent(Object object, String text, @Nullable String around, Set<Object> holders) {
         List<Part> parts = Fields.parts(object).stream()
-                .map(one -> part(one, around, depth + 1))
+                .map(one -> part(one, around, holders))
                 .toList();
         boolean array = object.getClass().isArray();
         if (parts.isEmpty() && !array) {
@@ -140,6 +153,12 @@ record KeyText(String name, String stamp, boolean renamed) {
                 exact(parts),
                 around == null || parts.stream().anyMatch(Part::hadAddress),
                 parts);
+    }
+
+    /** Whether the text of a set or map has nothing but its elements, in brackets. */
+    private static boolean isUsual(String text, List<Part> parts) {
+        String elements = parts.stream().map(Part::text).collect(Collectors.joining(", "));
+        return text.length() == elements.length() + 2 && text.startsWith(elements, 1);
     }
 
     private static Part sorted(Object object, String text, List<Part> parts) {
@@ -162,7 +181,7 @@ record KeyText(String name, String stamp, boolean renamed) {
         int done = 0;
         for (Part part : parts) {
             int at = text.indexOf(part.text, done);
-            if (at >= 0) {
+            if (at >= 0 && !isDigit(text, at - 1) && !isDigit(text, at + part.text.length())) {
                 name.append(text, done, at).append(part.name);
                 done = at + part.text.length();
             }
@@ -174,6 +193,10 @@ record KeyText(String name, String stamp, boolean renamed) {
             }
         }
         return result;
+    }
+
+    private static boolean isDigit(String text, int at) {
+        return at >= 0 && at < text.length() && Character.isDigit(text.charAt(at));
     }
 
     private static String names(List<Part> parts, String before, String after) {
@@ -196,7 +219,8 @@ record KeyText(String name, String stamp, boolean renamed) {
     private static IllegalArgumentException nameless(Object object) {
         return new IllegalArgumentException(
                 "A key, or a part of it, of type " + object.getClass().getName()
-                        + " has no text of its own, or holds itself. Expected a key whose toString() says which one it is,"
+                        + " has no text of its own, or lies more than " + DEEPEST
+                        + " levels deep. Expected a key whose toString() says which one it is,"
                         + " such as a number, a String, a UUID or a record of these");
     }
 }

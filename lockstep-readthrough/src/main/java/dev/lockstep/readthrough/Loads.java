@@ -12,7 +12,6 @@ import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.LongSupplier;
 import javax.sql.DataSource;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Loads values over connections of the application's pool. In this process one load of a key is under way at a time; a caller
@@ -39,18 +38,18 @@ final class Loads<K, V> {
     private final DataSource source;
     private final Loader<K, V> loader;
     private final ValueCodec<V> codec;
-    private final @Nullable Primary primary;
+    private final Agreement agreement;
+    private final Origins origins;
     private final LongSupplier clock;
-    private final Map<Connection, Boolean> checked = Sql.byConnection();
     private final ConcurrentMap<K, Running> running = new ConcurrentHashMap<>();
     final LongAdder count = new LongAdder();
 
-    /** @param primary null if any connection will do */
-    Loads(DataSource source, Loader<K, V> loader, ValueCodec<V> codec, @Nullable Primary primary, LongSupplier clock) {
+    Loads(DataSource source, Loader<K, V> loader, CacheSpec<V> spec, Origins origins, LongSupplier clock) {
         this.source = source;
         this.loader = loader;
-        this.codec = codec;
-        this.primary = primary;
+        codec = spec.codec();
+        agreement = spec.agreement();
+        this.origins = origins;
         this.clock = clock;
     }
 
@@ -133,7 +132,7 @@ final class Loads<K, V> {
                     connection.setAutoCommit(true);
                 }
                 try {
-                    Primary.Route route = route(connection, hurried);
+                    Primary.Route route = origins.lead(connection, agreement, hurried);
                     if (route != Primary.Route.DEMOTED || tries == MOST_TRIES) {
                         long began = clock.getAsLong();
                         T payload = work.run(connection);
@@ -148,18 +147,6 @@ final class Loads<K, V> {
                 throw failure(e);
             }
         }
-    }
-
-    private Primary.Route route(Connection connection, boolean hurried) throws SQLException {
-        if (primary == null) {
-            return Primary.Route.PRIMARY;
-        }
-        Connection physical = connection.unwrap(Connection.class);
-        if (!checked.containsKey(physical)) {
-            Snapshots.mustBeNewest(connection);
-            checked.put(physical, true);
-        }
-        return primary.lead(connection, hurried);
     }
 
     private static void restore(Connection connection, boolean autocommit) throws SQLException {

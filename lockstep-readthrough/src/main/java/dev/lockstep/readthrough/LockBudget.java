@@ -21,7 +21,7 @@ final class LockBudget {
 
     private final UnaryOperator<BitSet> free;
     private final Set<Integer> ofCaches = ConcurrentHashMap.newKeySet();
-    /** The locks of keys that a connection may still hold: JDBC does not say when a transaction ends. */
+    /** The locks that a connection may still hold: JDBC does not say when a transaction ends. */
     private final Map<Connection, BitSet> taken = Sql.byConnection();
 
     /** @param free says which locks no transaction holds */
@@ -44,7 +44,7 @@ final class LockBudget {
                 int lock = cell.lock();
                 wanted.set(ofCaches.contains(lock) ? cache : lock);
             }
-            if (wanted.get(cache) || !fits(wanted, held, chosen)) {
+            if (wanted.get(cache) || stillHolds(held, cache) || !fits(wanted, held, chosen)) {
                 chosen.set(cache);
             } else {
                 chosen.or(wanted);
@@ -52,6 +52,16 @@ final class LockBudget {
         });
         held.or(chosen);
         return chosen;
+    }
+
+    /** Spares a large transaction the question for all its locks with each further call. */
+    private boolean stillHolds(BitSet held, int cache) {
+        if (held.get(cache)) {
+            BitSet one = new BitSet();
+            one.set(cache);
+            held.andNot(free.apply(one));
+        }
+        return held.get(cache);
     }
 
     private boolean fits(BitSet wanted, BitSet held, BitSet chosen) {

@@ -51,6 +51,8 @@ final class Locks {
     private final String table;
     private final String hold;
     private final String ask;
+    /** Whether the pool lets two statements pass in one text. */
+    private volatile boolean together = true;
 
     /** @param schema of the table of locks; empty for the default schema of each connection */
     Locks(Database database, String schema) {
@@ -110,17 +112,38 @@ final class Locks {
 
     private Held holdAdvisory(Connection transaction, BitSet locks, String question) throws SQLException {
         boolean one = locks.cardinality() == 1; // the server plans a statement with an array each time
-        // Two statements, since each one sees what was committed when it began.
-        try (PreparedStatement statement = transaction.prepareStatement("select pg_advisory_xact_lock_shared(" + FAMILY
-                + (one ? ", ?); " : ", id) from unnest(cast(? as int[])) id; ")
-                + hold + ", " + database.hasWrittenNothing(transaction.getMetaData()) + ", " + question)) {
+        String take = one
+                ? "select pg_advisory_xact_lock_shared(" + FAMILY + ", ?)"
+                : "select count(pg_advisory_xact_lock_shared(" + FAMILY + ", id)) from unnest(cast(? as int[])) id";
+        // A second statement, since each one sees what was committed when it began.
+        String then = hold + ", " + database.hasWrittenNothing(transaction.getMetaData()) + ", " + question;
+        boolean both = together;
+        try (PreparedStatement statement = transaction.prepareStatement(both ? take + "; " + then : take)) {
             statement.setObject(1, one ? locks.nextSetBit(0) : "{" + ids(locks) + "}");
-            statement.setFetchSize(0); // a row that is not fetched takes no lock
             statement.execute();
-            ResultSet row = Objects.requireNonNull(next(statement));
-            row.next();
-            return new Held(primary(row), row.getBoolean(3), row.getString(4));
+            if (both) {
+                return held(Objects.requireNonNull(next(statement)));
+            }
+        } catch (SQLException e) {
+            if (!both || e.getSQLState() != null) {
+                throw e;
+            }
+            together = false; // a refusal without a state comes from a filter of the pool
+            try {
+                return holdAdvisory(transaction, locks, question);
+            } catch (SQLException again) {
+                together = true;
+                throw again;
+            }
         }
+        try (PreparedStatement statement = transaction.prepareStatement(then)) {
+            return held(statement.executeQuery());
+        }
+    }
+
+    private static Held held(ResultSet row) throws SQLException {
+        row.next();
+        return new Held(primary(row), row.getBoolean(3), row.getString(4));
     }
 
     private Held holdRows(Connection transaction, BitSet locks) throws SQLException {

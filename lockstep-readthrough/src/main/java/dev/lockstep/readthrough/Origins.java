@@ -2,28 +2,61 @@ package dev.lockstep.readthrough;
 
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.Map;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Whether others may be shown what an application has read by a connection of its own: whether it is committed, and as new as the
- * question for the locks. In doubt it is not. {@link Loads} does the same for connections that a cache takes itself.
+ * Whether others may be shown what is read by a connection of the application: whether it is committed, and as new as the
+ * question for the locks. In doubt it is not.
  */
 final class Origins {
 
-    private final Supplier<@Nullable Primary> primary;
+    private final Supplier<@Nullable Primary> ofGate;
+    private final LongSupplier clock;
+    private volatile @Nullable Primary withoutGate;
     private volatile @Nullable Database database;
+    private volatile boolean unknown;
+    /** Physical connections whose isolation was checked. */
+    private final Map<Connection, Boolean> checked = Sql.byConnection();
 
-    /** @param primary gives null while no cache of this database is never older */
-    Origins(Supplier<@Nullable Primary> primary) {
-        this.primary = primary;
+    /** @param ofGate gives null while no cache of this database is never older */
+    Origins(Supplier<@Nullable Primary> ofGate, LongSupplier clock) {
+        this.ofGate = ofGate;
+        this.clock = clock;
+    }
+
+    /** Prepares a connection that a cache has taken for its loader; see {@link Primary#lead}. */
+    Primary.Route lead(Connection load, Agreement agreement, boolean hurried) throws SQLException {
+        if (agreement == Agreement.NEVER_OLDER) {
+            Connection physical = load.unwrap(Connection.class);
+            if (!checked.containsKey(physical)) {
+                Snapshots.mustBeNewest(load);
+                checked.put(physical, true);
+            }
+            return primary(load).lead(load, hurried);
+        }
+        try {
+            return unknown ? Primary.Route.PRIMARY : withoutGate(load).lead(load, hurried);
+        } catch (DatabaseException e) {
+            unknown = true; // a cache that is soon equal works beside any database, also one that cannot be asked
+            return Primary.Route.PRIMARY;
+        }
+    }
+
+    /** Whether there is no sign that any connection reads from a replica. */
+    boolean areAllPublic() {
+        Primary gated = ofGate.get();
+        Primary known = gated == null ? withoutGate : gated;
+        return known == null || known.answersAll();
     }
 
     /** For a transaction, or a connection in autocommit, that began to read after the question. */
     boolean isPublic(Connection connection) {
         try {
             return connection.getTransactionIsolation() != Connection.TRANSACTION_READ_UNCOMMITTED
-                    && isPrimary(connection);
+                    && primary(connection).hasAnswered(connection);
         } catch (SQLException e) {
             return false;
         }
@@ -39,7 +72,7 @@ final class Origins {
                 return isPublic(connection);
             }
             String question = database(connection).showsOthersTheSame(connection.getMetaData());
-            return question != null && isPrimary(connection) && Sql.is(connection, question);
+            return question != null && primary(connection).hasAnswered(connection) && Sql.is(connection, question);
         } catch (SQLException e) {
             return false;
         }
@@ -54,8 +87,20 @@ final class Origins {
         return known;
     }
 
-    private boolean isPrimary(Connection connection) throws SQLException {
-        Primary known = primary.get();
-        return known == null ? !Sql.is(connection, database(connection).onlyReads()) : known.hasAnswered(connection);
+    private Primary primary(Connection connection) throws SQLException {
+        Primary gated = ofGate.get();
+        return gated == null ? withoutGate(connection) : gated;
+    }
+
+    private Primary withoutGate(Connection connection) throws SQLException {
+        Database kind = database(connection);
+        synchronized (this) {
+            Primary known = withoutGate;
+            if (known == null) {
+                known = new Primary(kind, clock, false);
+                withoutGate = known;
+            }
+            return known;
+        }
     }
 }

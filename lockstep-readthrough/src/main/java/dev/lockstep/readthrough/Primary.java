@@ -17,6 +17,8 @@ import java.util.function.LongSupplier;
  * <p>Each load asks, since a server may become a replica while its connections stay open. The question looks like a plain read, so that
  * a proxy sends it where it sends the load. Once a proxy is seen to split reads from writes, it may do so for each statement: from
  * then on each load runs in a transaction that the proxy takes for a writer's.
+ *
+ * <p>Caches that are soon equal have no locks and no gate. For them the primary is the last server that was seen to accept writes.
  */
 final class Primary {
 
@@ -35,10 +37,14 @@ final class Primary {
     /** Twice as long as HikariCP keeps a connection by default. */
     private static final long DOUBT = TimeUnit.HOURS.toNanos(1);
 
+    /** How often a connection is ended to find the next primary, while the last one only reads. */
+    private static final long SEARCH = Belief.LASTS / 3;
+
     private record Answer(String server, boolean onlyReads) {}
 
     private final Database database;
     private final LongSupplier clock;
+    private final boolean hasGate;
     private final String asRead;
     private final String asWrite;
     private final Warnings warnings = new Warnings();
@@ -49,9 +55,16 @@ final class Primary {
 
     private volatile String server = "";
     private volatile boolean split;
-    private volatile long doubtUntil;
+    /** Loads may come from another source than the cache's own connection. */
+    private volatile boolean loadsProbed;
 
-    Primary(Database database, LongSupplier clock) {
+    private volatile long doubtUntil;
+    private volatile long searchedAt;
+
+    /** @param hasGate whether a gate calls {@link #isAt}, and looks for the next primary */
+    Primary(Database database, LongSupplier clock, boolean hasGate) {
+        this.hasGate = hasGate;
+        searchedAt = clock.getAsLong() - SEARCH;
         this.database = database;
         this.clock = clock;
         doubtUntil = clock.getAsLong();
@@ -64,7 +77,7 @@ final class Primary {
         return server;
     }
 
-    /** The gate was read from this server. */
+    /** This server is the primary now. */
     void isAt(String now) {
         String before = server;
         if (!now.equals(before) && !before.isEmpty() && database.isMysql()) {
@@ -76,9 +89,10 @@ final class Primary {
     }
 
     /** Looks for a proxy that chooses a server for each statement, before a load can pass its question by luck. */
-    boolean probe(Connection own) throws SQLException {
+    boolean probe(Connection connection) throws SQLException {
+        String expected = askAsWriter(connection).server;
         for (int i = 0; i < PROBES && !split; i++) {
-            if (!ask(own, asRead).server.equals(server)) {
+            if (!ask(connection, asRead).server.equals(expected)) {
                 split = true;
             }
         }
@@ -92,6 +106,10 @@ final class Primary {
      */
     Route lead(Connection load, boolean hurried) throws SQLException {
         Connection physical = load.unwrap(Connection.class);
+        if (!loadsProbed) {
+            probe(load);
+            loadsProbed = true;
+        }
         Answer first = null;
         if (!split) {
             if (hurried && server.equals(ledTo.get(physical))) {
@@ -104,7 +122,7 @@ final class Primary {
             }
         }
         load.setAutoCommit(false);
-        Answer writes = ask(load, asWrite);
+        Answer writes = askAsWriter(load);
         if (first != null && !first.server.equals(writes.server)) {
             split = true;
         }
@@ -113,17 +131,27 @@ final class Primary {
             load.rollback();
             load.setAutoCommit(true);
         }
-        if (isPrimary(reads)) {
+        if (isPrimary(reads)
+                || server.isEmpty()) { // an application that never met a primary has chosen to load from a replica
             return Route.PRIMARY;
         }
-        if (reads.onlyReads
-                && !reads.server.equals(server)
-                && former.contains(reads.server)
-                && discarded.getAndUpdate(count -> Math.min(count + 1, MOST_DISCARDED)) < MOST_DISCARDED) {
+        if (reads.onlyReads && isWorthDiscarding(reads.server)) {
             return Route.DEMOTED;
         }
         strayed(reads);
         return Route.ELSEWHERE;
+    }
+
+    private boolean isWorthDiscarding(String replica) {
+        if (!replica.equals(server) && former.contains(replica)) {
+            return discarded.getAndUpdate(count -> Math.min(count + 1, MOST_DISCARDED)) < MOST_DISCARDED;
+        }
+        long now = clock.getAsLong();
+        if (hasGate || !replica.equals(server) || now - searchedAt < SEARCH) {
+            return false;
+        }
+        searchedAt = now;
+        return true;
     }
 
     /** Whether the primary has answered what the application has just read by this connection. */
@@ -133,10 +161,10 @@ final class Primary {
             if (isPrimary(reads)) {
                 return true;
             }
-            Answer writes = ask(connection, asWrite);
+            Answer writes = askAsWriter(connection);
             if (writes.server.equals(reads.server)) {
                 strayed(writes);
-                return false;
+                return isPrimary(writes);
             }
             split = true;
         }
@@ -158,11 +186,11 @@ final class Primary {
     }
 
     private void strayed(Answer answer) {
-        if (answer.server.equals(server)) {
-            return; // the primary has stopped to accept writes, which the gate reports
-        }
         if (answer.onlyReads) {
             doubt();
+        }
+        if (answer.server.equals(server)) {
+            return;
         }
         warnings.once(
                 "A value was loaded from the server ({}), and not from the primary ({}): it may be old, and is not kept."
@@ -174,6 +202,14 @@ final class Primary {
 
     private void doubt() {
         doubtUntil = clock.getAsLong() + DOUBT;
+    }
+
+    private Answer askAsWriter(Connection connection) throws SQLException {
+        Answer answer = ask(connection, asWrite);
+        if (!hasGate && !answer.onlyReads) {
+            isAt(answer.server);
+        }
+        return answer;
     }
 
     private static Answer ask(Connection connection, String query) throws SQLException {

@@ -91,7 +91,8 @@ final class Reads<K, V> {
             if (state != null && text.renamed() && !state.allowsRenamedKeys()) {
                 warnings.once(
                         "Keys of the cache {} with sets, maps or decimals go past it, since processes of Lockstep's first release may"
-                                + " use its tables, and know these keys by other names. Once all of them are gone, run:"
+                                + " use its tables, and know these keys by other names. Once all of them are gone, drop the table"
+                                + " lockstep_alive if the database is MySQL or MariaDB, and run:"
                                 + " update lockstep_gate set state = '', version = version + 1",
                         cells);
                 state = null;
@@ -215,7 +216,7 @@ final class Reads<K, V> {
         }
 
         /** Waits for whoever loads the value, and begins anew, unless that takes too long. */
-        void await(long pause) {
+        void await(long pause, boolean byLoader) {
             long now = sources.clock().getAsLong();
             if (until == 0) {
                 until = now + spec.patienceNanos();
@@ -226,7 +227,7 @@ final class Reads<K, V> {
             if (left <= 0) {
                 // A load of its own could only begin after the one that is under way here, and by then the value may be
                 // in Redis.
-                if (Thread.currentThread().isInterrupted() || !loads.isBusy(key, began)) {
+                if (!byLoader || Thread.currentThread().isInterrupted() || !loads.isBusy(key, began)) {
                     costs.waitedInVain();
                     reading = reading.told(Seen.NOTHING, Seen.NOTHING);
                     return;
@@ -313,7 +314,7 @@ final class Reads<K, V> {
                 return Lookup.missing(read, spec.codec());
             }
             if (read.reading.next() == Reading.Step.AWAIT) {
-                read.await(pause);
+                read.await(pause, false);
             }
         }
     }
@@ -342,7 +343,7 @@ final class Reads<K, V> {
             load(open);
             for (Read read : open) {
                 if (read.reading.next() == Reading.Step.AWAIT) {
-                    read.await(pause);
+                    read.await(pause, true);
                 }
             }
             pause = Math.min(2 * pause, LONGEST_PAUSE);

@@ -27,6 +27,16 @@ final class Sql {
                 .equals("1");
     }
 
+    /** The connection as its pool has handed it out. Frameworks put a new wrapper around it for each use. */
+    static Connection borrowed(Connection connection) throws SQLException {
+        return Objects.requireNonNullElse(connection.getMetaData().getConnection(), connection);
+    }
+
+    /** The driver's connection, which stays the same when a pool hands it out again. */
+    static Connection physical(Connection connection) throws SQLException {
+        return borrowed(connection).unwrap(Connection.class);
+    }
+
     /** A map that forgets a connection when its pool does. */
     static <V> Map<Connection, V> byConnection() {
         return Collections.synchronizedMap(new WeakHashMap<>());

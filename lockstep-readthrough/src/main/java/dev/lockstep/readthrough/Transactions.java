@@ -61,8 +61,8 @@ final class Transactions {
     @Nullable
     Belief hold(Connection transaction, Map<Integer, List<Cell>> changed, Runnable unwritten) throws SQLException {
         gate.mustBeOpen();
-        BitSet locks = budget.choose(transaction, changed);
-        Connection physical = transaction.unwrap(Connection.class);
+        BitSet locks = budget.choose(Sql.borrowed(transaction), changed);
+        Connection physical = Sql.physical(transaction);
         Boolean reads = readsWithLocks ? mayRead.get(physical) : (Boolean) false;
         long asked = clock.getAsLong();
         Locks.Held held;
@@ -92,6 +92,9 @@ final class Transactions {
             return gate.fresh();
         } catch (SQLException lost) {
             gate.mustBeOpen();
+            if (!mayRead.getOrDefault(Sql.physical(transaction), true)) {
+                throw lost;
+            }
             long asked = clock.getAsLong();
             String text = readWithin(transaction);
             if (text.isEmpty()) {

@@ -4,10 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import java.math.BigDecimal;
+import java.util.ArrayList;
 import java.util.Date;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 
@@ -16,7 +18,7 @@ class KeyTextTest {
     record Key(Object one, Object other) {}
 
     static final class Box {
-        Object content;
+        final Object content;
 
         Box(Object content) {
             this.content = content;
@@ -78,10 +80,27 @@ class KeyTextTest {
 
     @Test
     void aPartThatCannotBeSpelledOutIsRefused() {
-        Box circle = new Box(null);
-        circle.content = circle;
-        for (Object part : List.of(new Object(), circle)) {
-            assertThatThrownBy(() -> KeyText.of(new Key(1, part))).hasMessageContaining("has no text of its own");
+        assertThatThrownBy(() -> KeyText.of(new Key(1, new Object()))).hasMessageContaining("has no text of its own");
+    }
+
+    @Test
+    void aTextOfTheApplicationStaysTheName() {
+        record Sku(String code, BigDecimal price, List<Object> owners) {
+            @Override
+            public String toString() {
+                return code;
+            }
         }
+        Sku sku = new Sku("sku-10.05", new BigDecimal("10.0"), new ArrayList<>());
+        sku.owners.add(sku);
+        Map<String, String> ofTenant = new TreeMap<>(Map.of("a", "b")) {
+            @Override
+            public String toString() {
+                return "tenant" + super.toString();
+            }
+        };
+
+        assertThat(KeyText.of(sku).name()).isEqualTo("sku-10.05");
+        assertThat(KeyText.of(ofTenant).name()).isEqualTo("tenant{a=b}");
     }
 }

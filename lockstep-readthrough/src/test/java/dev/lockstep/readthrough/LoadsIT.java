@@ -22,7 +22,12 @@ class LoadsIT {
     }
 
     private Loads<Integer, String> loads(Loader<Integer, String> loader) {
-        return new Loads<>(pool, loader, ValueCodec.text(), null, System::nanoTime);
+        return new Loads<>(
+                pool,
+                loader,
+                CacheSpec.of(ValueCodec.text()),
+                new Origins(() -> null, System::nanoTime),
+                System::nanoTime);
     }
 
     @Test
@@ -34,8 +39,8 @@ class LoadsIT {
             Loads<Integer, String> loads = new Loads<>(
                     other,
                     (connection, key) -> key + " " + connection.getAutoCommit(),
-                    ValueCodec.text(),
-                    null,
+                    CacheSpec.of(ValueCodec.text()),
+                    new Origins(() -> null, System::nanoTime),
                     System::nanoTime);
             assertThat(loads.load(1, 0).payload()).isEqualTo("=1 true");
             try (Connection after = other.getConnection()) {

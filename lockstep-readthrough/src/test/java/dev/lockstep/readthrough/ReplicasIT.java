@@ -17,6 +17,7 @@ import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** A database with replicas: the cache keeps nothing of theirs, follows the primary, and stops no replication. */
@@ -40,8 +41,9 @@ class ReplicasIT {
     }
 
     /** As behind a proxy: the same connection leads to another server than before. */
-    @Test
-    void whatAReplicaAnswersIsNotKept() throws Exception {
+    @ParameterizedTest
+    @EnumSource
+    void whatAReplicaAnswersIsNotKept(Agreement agreement) throws Exception {
         DatabasePair pair = pair();
         TestDatabase database = shop(pair);
         AtomicReference<Connection> behind = new AtomicReference<>(pod.add(database.open()));
@@ -56,7 +58,7 @@ class ReplicasIT {
                 });
         CachedDatabase shop =
                 pod.add(CachedDatabase.of(pod.redis, Pod.source(() -> proxied), Pod.source(database::open)));
-        var prices = shop.cache("prices", ReadThroughIT::price, Pod.NUMBERS);
+        var prices = shop.cache("prices", ReadThroughIT::price, Pod.NUMBERS.agreement(agreement));
         Pod.awaitHit(prices, 1, 10);
         assertThat(shop.mayKeepWhatWasReadBy(proxied, false)).isTrue();
 
@@ -135,9 +137,10 @@ class ReplicasIT {
         TestDatabase.runAt(
                 server.url("shop"), "create table lockstep_alive (id int primary key, server bigint, since bigint)");
         TestDatabase database = Pod.withProducts(new TestDatabase(server.url("shop")));
-        try (CachedDatabase before = pod.beside(database)) {
+        try (CachedDatabase before = pod.beside(database);
+                Connection writer = database.open()) {
             var prices = before.cache("prices", ReadThroughIT::price, Pod.NUMBERS);
-            Pod.commit(pod.transaction(database), prices, 1, 11);
+            Pod.commit(writer, prices, 1, 11);
             Pod.awaitHit(prices, 1, 11);
         }
 

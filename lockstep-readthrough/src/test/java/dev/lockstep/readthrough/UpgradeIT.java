@@ -67,6 +67,9 @@ class UpgradeIT {
                 .filter(line -> line.startsWith("Keys of the cache items"))
                 .findFirst()
                 .orElseThrow();
+        if (database.kind.isMysql()) {
+            database.run("drop table lockstep_alive");
+        }
         database.run(advice.substring(advice.indexOf("update ")));
         Pod.awaitHit(items, renamed, loaded);
         Pod.awaitHit(items, 1, loaded);

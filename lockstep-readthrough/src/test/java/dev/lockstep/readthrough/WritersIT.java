@@ -5,8 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
 import static org.awaitility.Awaitility.await;
 
+import java.lang.reflect.Proxy;
 import java.sql.Connection;
 import java.sql.ResultSet;
+import java.sql.SQLException;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -87,6 +89,47 @@ class WritersIT {
 
         prices.changing(job, 2);
         Pod.awaitHit(prices, 3, 30); // the next transaction of this connection is small again
+    }
+
+    /** A writer holds the gate's row if it had to read it while the cache's connection was missing. */
+    @Test
+    void writersGoOnWhileTheGateWaitsForOneOfThem() throws Exception {
+        var prices = pod.prices(database, "prices");
+        Connection holder = pod.transaction(database);
+        await().until(() -> {
+            holder.rollback();
+            database.run("update lockstep_gate set state = '', version = version + 1");
+            ResultSet row = holder.createStatement().executeQuery("select state from lockstep_gate for update");
+            return row.next() && row.getString(1).isEmpty();
+        });
+        Connection writer = pod.transaction(database);
+        writer.setTransactionIsolation(Connection.TRANSACTION_REPEATABLE_READ);
+
+        await().atMost(Duration.ofSeconds(20)).untilAsserted(() -> Pod.commit(writer, prices, 1, 11));
+
+        holder.commit();
+        Pod.awaitHit(prices, 1, 11);
+    }
+
+    @Test
+    void aPoolMayRefuseTwoStatementsInOneText() throws Exception {
+        var prices = pod.prices(database, "prices");
+        Connection real = pod.transaction(database);
+        Connection filtered = (Connection) Proxy.newProxyInstance(
+                getClass().getClassLoader(), new Class<?>[] {Connection.class}, (proxy, method, arguments) -> {
+                    if (method.getName().equals("prepareStatement")
+                            && arguments[0].toString().contains(";")) {
+                        throw new SQLException("multi-statement not allowed");
+                    }
+                    return method.invoke(real, arguments);
+                });
+
+        ReadThroughIT.setPrice(filtered, 1, 11);
+        prices.changing(filtered, 1);
+        assertThat(prices.get(1)).isEqualTo(10);
+        filtered.commit();
+
+        Pod.awaitHit(prices, 1, 11);
     }
 
     @Test
