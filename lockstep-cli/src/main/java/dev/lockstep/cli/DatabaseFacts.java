@@ -1,6 +1,7 @@
 package dev.lockstep.cli;
 
 import dev.lockstep.drill.CacheResult;
+import dev.lockstep.drill.DatabaseOutage;
 import dev.lockstep.drill.DatabaseResult;
 import java.nio.file.Path;
 import java.util.LinkedHashMap;
@@ -29,7 +30,24 @@ record DatabaseFacts(
         List<String> servers,
         List<String> load,
         List<DrillFacts.FaultFacts> faults,
-        List<CacheFacts> caches) {
+        List<CacheFacts> caches,
+        List<OutageFacts> databaseFaults) {
+
+    /**
+     * One fault of the database. A time is -1 if the drill ended before it.
+     *
+     * @param alone whether no other fault put off {@code dueMillis}
+     * @param dueMillis when the writers of Lockstep's caches had to be back
+     * @param backMillis when they were, by the name of the cache
+     */
+    record OutageFacts(
+            String kind,
+            boolean alone,
+            long fromMillis,
+            long healedMillis,
+            long backWithoutCacheMillis,
+            long dueMillis,
+            Map<String, Long> backMillis) {}
 
     /**
      * What was found of one cache.
@@ -40,6 +58,7 @@ record DatabaseFacts(
      * @param hits how many of its reads Redis answered, from 0 to 1
      * @param calmHits the same outside of faults; -1 if there was no such time, as with the next two
      * @param partMedianMicros how long it held up a transaction, outside of faults
+     * @param readsFromReplica reads whose own load a replica of the database answered
      */
     record CacheFacts(
             String name,
@@ -55,7 +74,8 @@ record DatabaseFacts(
             Map<String, Long> failures,
             long partMedianMicros,
             long partP99Micros,
-            long partLongestMicros) {}
+            long partLongestMicros,
+            long readsFromReplica) {}
 
     static DatabaseFacts of(DatabaseResult result, Path report) {
         return new DatabaseFacts(
@@ -71,7 +91,25 @@ record DatabaseFacts(
                 result.servers(),
                 result.load(),
                 result.faults().stream().map(DrillFacts::fault).toList(),
-                result.caches().stream().map(DatabaseFacts::cache).toList());
+                result.caches().stream().map(DatabaseFacts::cache).toList(),
+                result.outages().stream().map(DatabaseFacts::outage).toList());
+    }
+
+    private static OutageFacts outage(DatabaseOutage outage) {
+        Map<String, Long> back = new LinkedHashMap<>();
+        outage.backNanos().forEach((cache, nanos) -> back.put(cache, millis(nanos)));
+        return new OutageFacts(
+                outage.kind().id(),
+                outage.isAlone(),
+                millis(outage.fromNanos()),
+                millis(outage.healedNanos()),
+                millis(outage.withoutCacheNanos()),
+                millis(outage.dueNanos()),
+                back);
+    }
+
+    private static long millis(long nanos) {
+        return nanos == DatabaseOutage.NEVER ? -1 : nanos / 1_000_000;
     }
 
     private static CacheFacts cache(CacheResult cache) {
@@ -94,7 +132,8 @@ record DatabaseFacts(
                 figures.failures(),
                 micros(figures.part().median()),
                 micros(figures.part().p99()),
-                micros(figures.part().longest()));
+                micros(figures.part().longest()),
+                figures.fromReplica());
     }
 
     private static long micros(long nanos) {

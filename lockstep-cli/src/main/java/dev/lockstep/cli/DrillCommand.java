@@ -42,8 +42,9 @@ import picocli.CommandLine.Option;
             "With --workload sync it copies one deployment to another while the source is written to. It kills the copying"
                     + " process again and again, and checks that both are equal at the end.",
             "",
-            "With --workload database it starts a PostgreSQL, too, with caches in front of it. It checks whether a read ever gets"
-                    + " an older value than the database had, and shows what the usual ways to evict do meanwhile."
+            "With --workload database it starts a database, too, with caches in front of it. It checks whether a read ever gets"
+                    + " an older value than the database had, and shows what the usual ways to evict do meanwhile. The database fails, too,"
+                    + " and writers must be back at most two seconds after writers without a cache."
         },
         footer = {
             "",

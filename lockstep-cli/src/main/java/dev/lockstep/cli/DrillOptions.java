@@ -3,8 +3,11 @@ package dev.lockstep.cli;
 import dev.lockstep.drill.CopyDrillSettings;
 import dev.lockstep.drill.CopyFault;
 import dev.lockstep.drill.DatabaseDrillSettings;
+import dev.lockstep.drill.DatabaseFault;
+import dev.lockstep.drill.DatabaseSetup;
 import dev.lockstep.drill.DrillSettings;
 import dev.lockstep.drill.FaultKind;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
@@ -121,6 +124,45 @@ final class DrillOptions {
             order = 8)
     private @Nullable Path serverBin;
 
+    @Option(
+            names = "--database-faults",
+            paramLabel = "LIST",
+            description = "With --workload database, what happens to the database: end-connections, restart,"
+                    + " switchover, separated by commas, or none; default all three.",
+            order = 12)
+    private @Nullable String databaseFaults;
+
+    @Option(
+            names = "--database-bin",
+            paramLabel = "FILE",
+            description = "With --workload database, the server of MariaDB or MySQL to run instead of PostgreSQL,"
+                    + " as .ci/servers unpacks it. Needs --database-driver.",
+            order = 13)
+    private @Nullable Path databaseBin;
+
+    @Option(
+            names = "--database-driver",
+            paramLabel = "JAR",
+            description = "With --workload database, the JDBC driver for --database-bin.",
+            order = 14)
+    private @Nullable Path databaseDriver;
+
+    @Option(
+            names = "--pgpool-bin",
+            paramLabel = "FILE",
+            description =
+                    "With --workload database, the Pgpool-II to run in front of PostgreSQL. It sends reads to a replica.",
+            order = 15)
+    private @Nullable Path pgpoolBin;
+
+    @Option(
+            names = "--older-release",
+            paramLabel = "JAR",
+            description = "With --workload database, the lockstep.jar of an older release. It makes the tables"
+                    + " and runs half of the processes, as during a deployment.",
+            order = 16)
+    private @Nullable Path olderRelease;
+
     /** What is to be drilled. Throws an IllegalArgumentException for anything unknown. */
     Workload workload() {
         return Arrays.stream(Workload.values())
@@ -138,10 +180,41 @@ final class DrillOptions {
         refuse("--threads", threads, instead);
         refuse("--timeout", timeout, instead);
         DrillSettings.Topology what = servers();
-        DatabaseDrillSettings settings =
-                DatabaseDrillSettings.random(what, seed == null ? 1 : seed).withServerBin(serverBin);
+        DatabaseDrillSettings settings = DatabaseDrillSettings.random(what, seed == null ? 1 : seed)
+                .withServerBin(serverBin)
+                .withDatabase(database());
         settings = duration == null ? settings : settings.withDuration(duration);
         return faults == null ? settings : settings.withFaults(FaultKind.parse(faults, what));
+    }
+
+    private DatabaseSetup database() {
+        if (databaseBin != null && databaseDriver == null) {
+            throw new IllegalArgumentException(
+                    "--database-bin needs a JDBC driver, which does not come along because of its licence;"
+                            + " add --database-driver with the jar of mariadb-java-client or mysql-connector-j");
+        }
+        return new DatabaseSetup(
+                databaseFaults == null ? DatabaseSetup.USUAL.faults() : DatabaseFault.parse(databaseFaults),
+                file("--database-bin", databaseBin),
+                file("--database-driver", databaseDriver),
+                file("--pgpool-bin", pgpoolBin),
+                file("--older-release", olderRelease));
+    }
+
+    private static @Nullable Path file(String option, @Nullable Path file) {
+        if (file != null && !Files.isRegularFile(file)) {
+            throw new IllegalArgumentException(option + " needs a file, and " + file + " is none; check the path");
+        }
+        return file;
+    }
+
+    private void refuseThoseOfDatabases() {
+        String instead = "use --workload " + Workload.DATABASE.id();
+        refuse("--database-faults", databaseFaults, instead);
+        refuse("--database-bin", databaseBin, instead);
+        refuse("--database-driver", databaseDriver, instead);
+        refuse("--pgpool-bin", pgpoolBin, instead);
+        refuse("--older-release", olderRelease, instead);
     }
 
     private DrillSettings.Topology servers() {
@@ -157,6 +230,7 @@ final class DrillOptions {
 
     /** Throws an IllegalArgumentException for a value that is out of its range, or that has no meaning for a copy. */
     CopyDrillSettings copySettings() {
+        refuseThoseOfDatabases();
         refuse("--topology", topology, "use --source and --target");
         refuse("--threads", threads, "one thread writes");
         refuse("--timeout", timeout, "leave it out");
@@ -182,6 +256,7 @@ final class DrillOptions {
 
     /** Throws an IllegalArgumentException for a value that is out of its range, or that has a meaning only for a copy. */
     DrillSettings settings(boolean drawn) {
+        refuseThoseOfDatabases();
         refuseThoseOfCopies();
         DrillSettings.Topology what = servers();
         boolean story = !drawn && seed == null && duration == null && faults == null;

@@ -83,6 +83,7 @@ final class CacheChecker {
         for (Read read : history.reads()) {
             Commit missed = floor(read.row(), owed(read.invoked()));
             if (missed != null
+                    && !read.fromReplica()
                     && !read.seen().equals(Version.NONE)
                     && read.seen().number() < missed.made().number()) {
                 found.add(new Occurrence(

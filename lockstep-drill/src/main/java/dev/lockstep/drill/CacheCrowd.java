@@ -1,16 +1,18 @@
 package dev.lockstep.drill;
 
+import com.zaxxer.hikari.HikariDataSource;
 import dev.lockstep.drill.CacheHistory.AtRest;
 import dev.lockstep.drill.CacheHistory.Failure;
 import dev.lockstep.drill.CacheHistory.Sample;
 import java.sql.Connection;
+import java.sql.DriverManager;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.TimeUnit;
+import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.LongSupplier;
@@ -21,7 +23,7 @@ final class CacheCrowd implements AutoCloseable {
 
     /** Somebody who makes one call after the other. */
     interface Member {
-        void act();
+        void act() throws InterruptedException;
 
         /** To be read after its thread has ended. */
         List<Failure> failures();
@@ -39,7 +41,12 @@ final class CacheCrowd implements AutoCloseable {
         }
     }
 
-    private static final int WARM_UP = 50;
+    private static final int WARM_UP = 10;
+    private static final Duration LONGEST_CALL = Duration.ofSeconds(15);
+    private static final Duration LONGEST_END = Duration.ofSeconds(60);
+
+    /** Beside processes that have many, one with fewer hits than this proves nothing. */
+    private static final int FEWEST_HITS = 200;
 
     private final CachedSubject subject;
     private final Items items;
@@ -51,6 +58,9 @@ final class CacheCrowd implements AutoCloseable {
     private final List<CacheWriter> writers = new ArrayList<>();
     private final List<Thread> threads = new ArrayList<>();
     private final List<Sample> samples = new ArrayList<>();
+    private final List<HikariDataSource> pools = new ArrayList<>();
+    private final List<Semaphore> hurries = new ArrayList<>();
+    private @Nullable String stuck;
     private volatile boolean stopped;
     private long callsBefore;
     private long failedBefore;
@@ -58,42 +68,35 @@ final class CacheCrowd implements AutoCloseable {
     /** @param number of the cache, from 0 */
     CacheCrowd(CachedSubject subject, int number, DrillDatabase database, LongSupplier clock) {
         this.subject = subject;
-        this.items = new Items(number);
+        this.items = database.items(number);
         this.database = database;
         this.clock = clock;
     }
 
-    /** Makes its rows, connects its processes, and uses each a little: a JVM is seldom new, and a cache seldom empty. */
+    /** Connects its processes, and uses each a little: a JVM is seldom new, and a cache seldom empty. */
     void connect(String redis, long seed) throws Exception {
-        try (Connection connection = database.source().getConnection()) {
-            items.insert(connection);
-        }
-        int first = items.cache() * 100;
-        DatabaseWorkload loads = new DatabaseWorkload(seed, first);
+        ItemLoader loader = new ItemLoader(items, new DatabaseWorkload(seed, 0));
         for (int process = 0; process < DatabaseWorkload.PROCESSES; process++) {
+            HikariDataSource pool = Pool.limited(database.url());
+            pools.add(pool);
+            // The older release is there first, as in a deployment.
+            OlderRelease older = process == 0 ? database.older() : null;
             Caching caching = subject.connector()
-                    .connect(new Caching.Place(
-                            redis,
-                            subject.prefix(),
-                            new Pool(database.source()),
-                            database.source(),
-                            (connection, row) -> {
-                                String value = items.load(connection, row);
-                                TimeUnit.MILLISECONDS.sleep(loads.loadMillis());
-                                return value;
-                            }));
+                    .connect(
+                            new Caching.Place(redis, subject.prefix(), pool, Pool.none(database.url()), loader, older));
             processes.add(caching);
-            for (int i = 0; i < DatabaseWorkload.READERS; i++) {
-                DatabaseWorkload workload = new DatabaseWorkload(seed, first + threads.size() + 1);
-                CacheReader reader = new CacheReader(caching, workload, tally, clock);
+            for (int i = 0; i < DatabaseWorkload.READERS && !subject.equals(CachedSubject.NONE); i++) {
+                CacheReader reader =
+                        new CacheReader(caching, new DatabaseWorkload(seed, 1 + readers.size()), tally, clock);
                 readers.add(reader);
-                threads.add(thread(reader, DatabaseWorkload.READS_PER_SECOND));
+                threads.add(thread(reader, DatabaseWorkload.READS_PER_SECOND, readers.size()));
             }
+            CacheWriter.Host host = new CacheWriter.Host(caching, pool, subject.isControl());
             for (int i = 0; i < DatabaseWorkload.WRITERS; i++) {
-                DatabaseWorkload workload = new DatabaseWorkload(seed, first + threads.size() + 1);
-                CacheWriter writer = new CacheWriter(caching, items, database.source(), workload, tally, clock);
+                DatabaseWorkload workload = new DatabaseWorkload(seed, 100 + writers.size());
+                CacheWriter writer = new CacheWriter(host, items, workload, tally, clock, () -> stopped);
                 writers.add(writer);
-                threads.add(thread(writer, DatabaseWorkload.TRANSACTIONS_PER_SECOND));
+                threads.add(thread(writer, DatabaseWorkload.TRANSACTIONS_PER_SECOND, writers.size()));
             }
         }
         for (Caching process : processes) {
@@ -104,7 +107,7 @@ final class CacheCrowd implements AutoCloseable {
 
     private void warmUp(Caching process) throws Exception {
         Caching.Changed spare = new Caching.Changed(List.of(Items.SPARE), false);
-        try (Connection connection = database.source().getConnection()) {
+        try (Connection connection = DriverManager.getConnection(database.url())) {
             connection.setAutoCommit(false);
             for (int i = 0; i < WARM_UP; i++) {
                 process.get(Items.SPARE);
@@ -116,14 +119,20 @@ final class CacheCrowd implements AutoCloseable {
         }
     }
 
-    private Thread thread(Member member, int perSecond) {
-        double offset = threads.size() / 16.0;
+    private Thread thread(Member member, int perSecond, int number) {
+        double offset = number * 0.618 % 1; // unevenly, so that some transactions meet
+        Semaphore hurry = new Semaphore(0);
+        hurries.add(hurry);
         Thread thread = new Thread(
                 () -> {
                     Pace pace = new Pace(clock, perSecond, offset);
-                    while (!stopped) {
-                        pace.await();
-                        member.act();
+                    try {
+                        while (!stopped) {
+                            pace.await(hurry);
+                            member.act();
+                        }
+                    } catch (InterruptedException e) {
+                        // The drill is over.
                     }
                 },
                 "drill-" + subject.prefix() + "-" + threads.size());
@@ -135,11 +144,17 @@ final class CacheCrowd implements AutoCloseable {
     static String reason(Exception failure) {
         String message =
                 String.valueOf(failure.getMessage()).lines().findFirst().orElse("");
-        return failure.getClass().getSimpleName() + ": " + message;
+        return failure.getClass().getSimpleName() + ": "
+                + message.replaceAll("\\(conn=\\d+\\) |HikariPool-\\d+ - ", "");
     }
 
     void start() {
         threads.forEach(Thread::start);
+    }
+
+    /** Lets all callers make their next calls at once: they fill their pools, and their pace does not decide when they are back. */
+    void hurry() {
+        hurries.forEach(hurry -> hurry.release(RecoveryChecker.TRANSACTIONS + 1));
     }
 
     /** How many calls have been answered until now. */
@@ -173,12 +188,17 @@ final class CacheCrowd implements AutoCloseable {
      *
      * @throws IllegalStateException if one of them does not end
      */
-    void settle(Duration within) throws InterruptedException {
+    void settle() throws InterruptedException {
         for (Thread thread : threads) {
-            thread.join(within.toMillis());
+            thread.join(LONGEST_CALL.toMillis());
+            if (thread.isAlive()) {
+                stuck = "A call had not ended " + DrillSettings.text(LONGEST_CALL) + " after the drill";
+                threads.forEach(Thread::interrupt); // so that what it has done until now can be judged
+                thread.join(LONGEST_END.toMillis());
+            }
             if (thread.isAlive()) {
                 throw new IllegalStateException("A call of \"" + subject.name() + "\" did not end within "
-                        + DrillSettings.text(within) + ". It waits at " + List.of(thread.getStackTrace()));
+                        + DrillSettings.text(LONGEST_END) + ". It waits at " + List.of(thread.getStackTrace()));
             }
         }
         for (Caching process : processes) {
@@ -189,11 +209,11 @@ final class CacheCrowd implements AutoCloseable {
     /** What every row says now, by the word of whichever process has the older value. */
     private Map<Integer, AtRest> rest() {
         Map<Integer, AtRest> rest = new HashMap<>();
-        try (Connection connection = database.source().getConnection()) {
+        try (Connection connection = database.primary()) {
             items.all(connection).forEach((row, stored) -> {
                 Version cached = null;
                 for (Caching process : processes) {
-                    Version one = read(process, row);
+                    Version one = read(process, row, stored);
                     cached = one == null || (cached != null && cached.number() <= one.number()) ? cached : one;
                 }
                 if (cached != null) {
@@ -206,9 +226,11 @@ final class CacheCrowd implements AutoCloseable {
         return rest;
     }
 
-    private static @Nullable Version read(Caching process, int row) {
+    private static @Nullable Version read(Caching process, int row, Version stored) {
         try {
-            return Version.parse(process.get(row));
+            Map<Integer, Version> replica = ItemLoader.watch();
+            Version seen = Version.parse(process.get(row));
+            return seen.equals(replica.get(row)) ? stored : seen; // the cache had nothing, so nothing old
         } catch (Exception e) {
             return null;
         }
@@ -232,6 +254,23 @@ final class CacheCrowd implements AutoCloseable {
         return new CacheHistory(reads, commits, rest(), failures, parts, samples);
     }
 
+    /** What each writer of this release did. */
+    List<RecoveryChecker.Work> work() {
+        return writers.stream()
+                .skip(database.older() == null ? 0 : DatabaseWorkload.WRITERS)
+                .map(CacheWriter::work)
+                .toList();
+    }
+
+    /** Why its history cannot show that all was well; null if it can. */
+    @Nullable
+    String problem() {
+        long fewest = processes.stream().mapToLong(Caching::hits).min().orElse(0);
+        return stuck == null && fewest < FEWEST_HITS
+                ? "Redis answered only " + fewest + " reads of one process; " + FEWEST_HITS + " are needed"
+                : stuck;
+    }
+
     CachedSubject subject() {
         return subject;
     }
@@ -240,5 +279,6 @@ final class CacheCrowd implements AutoCloseable {
     public void close() {
         stop();
         processes.forEach(Caching::close);
+        pools.forEach(HikariDataSource::close);
     }
 }

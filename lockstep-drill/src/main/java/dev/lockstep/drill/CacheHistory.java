@@ -21,8 +21,12 @@ record CacheHistory(
     /** That it never came to this. */
     static final long NEVER = Long.MAX_VALUE;
 
-    /** What somebody was told of a row. */
-    record Read(int row, Version seen, long invoked, long returned) {}
+    /**
+     * What a reader got for a row.
+     *
+     * @param fromReplica whether this very call loaded it from a replica of the database
+     */
+    record Read(int row, Version seen, long invoked, long returned, boolean fromReplica) {}
 
     /**
      * A new version of one row.

@@ -12,6 +12,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** Turns the history of a cache into a verdict and figures. A pure function. */
@@ -34,13 +35,20 @@ final class CacheJudge {
      * @param calmNanos since when there was no fault any more
      * @param changes when another node became primary, or the same one in another history
      * @param problem why not every fault could be done, or the servers were not whole at the end; null if all went well
+     * @param outages the faults of the database
      */
     record Surroundings(
             List<FaultWindow> faults,
             long calmNanos,
             long lengthNanos,
             List<PrimaryChange> changes,
-            @Nullable String problem) {
+            @Nullable String problem,
+            List<DatabaseOutage> outages) {
+
+        /** Whether a call may fail then, as it would without a cache. */
+        boolean isOutage(long moment) {
+            return outages.stream().anyMatch(outage -> outage.fromNanos() <= moment && moment <= outage.dueNanos());
+        }
 
         /** From what begins to go wrong before a change of primary until soon after it. */
         List<Lapse> lapses() {
@@ -83,7 +91,7 @@ final class CacheJudge {
                 subject.name(),
                 subject.isControl(),
                 subject.settings(),
-                verdict(history, findings, figures, surroundings),
+                verdict(subject.name(), history, findings, figures, surroundings),
                 findings,
                 figures,
                 throughput(history, findings, surroundings.lengthNanos()));
@@ -103,7 +111,8 @@ final class CacheJudge {
                 transactions,
                 failures,
                 allowed,
-                part(history.parts(), surroundings));
+                part(history.parts(), surroundings),
+                history.reads().stream().filter(CacheHistory.Read::fromReplica).count());
     }
 
     private static double hits(List<Sample> samples, Surroundings surroundings, boolean onlyCalm) {
@@ -133,13 +142,24 @@ final class CacheJudge {
     }
 
     private static Verdict verdict(
-            CacheHistory history, List<Finding> findings, CacheResult.Figures figures, Surroundings surroundings) {
+            String name,
+            CacheHistory history,
+            List<Finding> findings,
+            CacheResult.Figures figures,
+            Surroundings surroundings) {
         List<String> broken = findings.stream()
                 .filter(finding -> !finding.found().isEmpty())
                 .map(finding -> finding.what().title() + ": "
                         + VerdictTable.number(finding.found().size()) + " of " + VerdictTable.number(finding.judged())
                         + " judged")
-                .toList();
+                .collect(Collectors.toCollection(ArrayList::new));
+        for (DatabaseOutage outage : surroundings.outages()) {
+            if (outage.isLate(name)) {
+                broken.add(outage.title() + ": writers were back "
+                        + outage.after(outage.backNanos().getOrDefault(name, 0L)) + ", expected "
+                        + outage.after(outage.dueNanos()) + " at the latest");
+            }
+        }
         if (!broken.isEmpty()) {
             return new Verdict(Verdict.Kind.INVALID, broken);
         }
@@ -159,12 +179,20 @@ final class CacheJudge {
                         + Judge.CALLS_PER_FAULT + " are needed");
             }
         }
+        for (DatabaseOutage outage : surroundings.outages()) {
+            if (outage.dueNanos() == DatabaseOutage.NEVER) {
+                unseen.add("The writers without a cache were not back in time to compare: " + outage.title());
+            }
+        }
         if (figures.commits() == 0) {
             unseen.add("Nothing was committed");
         }
-        long calls = history.reads().size() + figures.commits() + figures.failed();
-        if (figures.failed() * SERVED_PER_FAILED > calls) {
-            unseen.add(VerdictTable.number(figures.failed()) + " of " + VerdictTable.number(calls)
+        long failed = history.failures().stream()
+                .filter(failure -> !surroundings.isOutage(failure.at()))
+                .count();
+        long calls = history.reads().size() + figures.commits() + failed;
+        if (failed * SERVED_PER_FAILED > calls) {
+            unseen.add(VerdictTable.number(failed) + " of " + VerdictTable.number(calls)
                     + " calls failed: it may have kept its promise by refusing");
         }
         if (figures.hits() >= 0 && figures.hits() < LEAST_HITS) {

@@ -26,15 +26,16 @@ final class CacheReader implements CacheCrowd.Member {
     @Override
     public void act() {
         List<Integer> rows = workload.rowsToRead();
+        Map<Integer, Version> replica = ItemLoader.watch();
         long invoked = clock.getAsLong();
         try {
             if (rows.size() == 1) {
                 String value = caching.get(rows.get(0));
-                keep(rows.get(0), Version.parse(value), invoked, clock.getAsLong());
+                keep(rows.get(0), Version.parse(value), invoked, clock.getAsLong(), replica);
             } else {
                 Map<Integer, String> values = caching.getAll(rows);
                 long returned = clock.getAsLong();
-                rows.forEach(row -> keep(row, Version.parse(values.get(row)), invoked, returned));
+                rows.forEach(row -> keep(row, Version.parse(values.get(row)), invoked, returned, replica));
             }
             tally.reads().add(rows.size());
             tally.calls().increment();
@@ -44,8 +45,8 @@ final class CacheReader implements CacheCrowd.Member {
         }
     }
 
-    private void keep(int row, Version seen, long invoked, long returned) {
-        reads.add(new Read(row, seen, invoked, returned));
+    private void keep(int row, Version seen, long invoked, long returned, Map<Integer, Version> replica) {
+        reads.add(new Read(row, seen, invoked, returned, seen.equals(replica.get(row))));
     }
 
     /** To be read after its thread has ended. */

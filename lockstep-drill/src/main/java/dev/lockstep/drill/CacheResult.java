@@ -30,6 +30,7 @@ public record CacheResult(
      * @param failures calls that ended with an exception, by what the caller was told
      * @param allowed reads that got an older value than was committed before them, as the promise allows
      * @param part how long the cache held up a transaction
+     * @param fromReplica reads whose own load a replica of the database answered; they may be old, as without a cache
      */
     public record Figures(
             long reads,
@@ -38,7 +39,20 @@ public record CacheResult(
             long commits,
             Map<String, Long> failures,
             long allowed,
-            Part part) {
+            Part part,
+            long fromReplica) {
+
+        /** Without reads from a replica. */
+        public Figures(
+                long reads,
+                double hits,
+                double calmHits,
+                long commits,
+                Map<String, Long> failures,
+                long allowed,
+                Part part) {
+            this(reads, hits, calmHits, commits, failures, allowed, part, 0);
+        }
 
         public Figures {
             failures = Map.copyOf(failures);

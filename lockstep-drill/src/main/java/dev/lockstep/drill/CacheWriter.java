@@ -1,10 +1,12 @@
 package dev.lockstep.drill;
 
+import com.zaxxer.hikari.HikariDataSource;
 import dev.lockstep.drill.CacheHistory.Commit;
 import dev.lockstep.drill.CacheHistory.Failure;
 import dev.lockstep.drill.CacheHistory.Part;
 import dev.lockstep.drill.DatabaseWorkload.End;
 import dev.lockstep.drill.DatabaseWorkload.Transaction;
+import dev.lockstep.drill.RecoveryChecker.Span;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.ArrayList;
@@ -12,54 +14,84 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
-import javax.sql.DataSource;
-import org.jspecify.annotations.Nullable;
 
 /** Changes rows behind a cache in transactions, some of which end badly, and keeps what was committed. Used by one thread. */
 final class CacheWriter implements CacheCrowd.Member {
-    private final Caching caching;
+    private static final long RETRY_MILLIS = 100;
+
+    /**
+     * The process in which it runs.
+     *
+     * @param evicts whether it takes a connection out of the pool after a failure. Lockstep must see to that itself. Other writers
+     *     would never get away from a demoted primary, and any cache would look good beside them
+     */
+    record Host(Caching caching, HikariDataSource pool, boolean evicts) {}
+
+    private final Host host;
+    private final BooleanSupplier stopped;
     private final Items items;
-    private final DataSource database;
     private final DatabaseWorkload workload;
     private final CacheCrowd.Tally tally;
     private final LongSupplier clock;
     private final List<Commit> commits = new ArrayList<>();
     private final List<Part> parts = new ArrayList<>();
     private final List<Failure> failures = new ArrayList<>();
-    private @Nullable Connection connection;
+    private final List<Span> transactions = new ArrayList<>();
 
     CacheWriter(
-            Caching caching,
+            Host host,
             Items items,
-            DataSource database,
             DatabaseWorkload workload,
             CacheCrowd.Tally tally,
-            LongSupplier clock) {
-        this.caching = caching;
+            LongSupplier clock,
+            BooleanSupplier stopped) {
+        this.host = host;
+        this.stopped = stopped;
         this.items = items;
-        this.database = database;
         this.workload = workload;
         this.tally = tally;
         this.clock = clock;
     }
 
     @Override
-    public void act() {
+    public void act() throws InterruptedException {
+        Transaction plan = workload.transaction();
+        long from = clock.getAsLong();
+        long to = CacheHistory.NEVER;
         try {
-            Connection own = connection;
-            if (own == null || own.isClosed()) {
-                own = database.getConnection();
-                own.setAutoCommit(false);
-                connection = own;
+            while (!attempt(plan)) {
+                if (stopped.getAsBoolean()) {
+                    return;
+                }
+                TimeUnit.MILLISECONDS.sleep(RETRY_MILLIS);
             }
-            if (transact(own, workload.transaction())) {
-                tally.calls().increment();
+            to = clock.getAsLong();
+        } finally {
+            transactions.add(new Span(from, to));
+        }
+    }
+
+    /** Whether it went as planned. */
+    private boolean attempt(Transaction plan) {
+        try (Connection own = host.pool().getConnection()) {
+            try {
+                own.setAutoCommit(false);
+                if (transact(own, plan)) {
+                    tally.calls().increment();
+                }
+                return true;
+            } catch (SQLException e) {
+                if (host.evicts()) {
+                    abandon(own);
+                }
+                throw e;
             }
         } catch (Exception e) {
             failures.add(new Failure(clock.getAsLong(), CacheCrowd.reason(e), false));
             tally.failed().increment();
-            abandon();
+            return false;
         }
     }
 
@@ -72,11 +104,11 @@ final class CacheWriter implements CacheCrowd.Member {
         }
         TimeUnit.MILLISECONDS.sleep(plan.workMillis());
         long from = clock.getAsLong();
-        caching.beforeCommit(own, plan.changed());
+        host.caching().beforeCommit(own, plan.changed());
         long held = clock.getAsLong() - from;
         TimeUnit.MILLISECONDS.sleep(plan.commitMillis());
         if (plan.end() == End.LOST) {
-            abandon();
+            abandon(own);
             return false;
         }
         long invoked = clock.getAsLong();
@@ -86,7 +118,8 @@ final class CacheWriter implements CacheCrowd.Member {
             own.commit();
             ended = clock.getAsLong();
             if (plan.end() == End.DONE) {
-                caching.afterCommit(plan.changed());
+                own.close();
+                host.caching().afterCommit(plan.changed());
                 told = clock.getAsLong();
                 parts.add(new Part(from, held + told - ended));
             }
@@ -99,15 +132,18 @@ final class CacheWriter implements CacheCrowd.Member {
     }
 
     /** As if the process were gone: the database notices, and rolls back. */
-    private void abandon() {
-        try (Connection own = connection) {
-            if (own != null) {
-                own.abort(Runnable::run);
-            }
+    private void abandon(Connection own) {
+        try (own) {
+            own.abort(Runnable::run);
+            host.pool().evictConnection(own);
         } catch (SQLException e) {
-            // It was gone already.
+            // The pool cannot roll back on a connection that is gone.
         }
-        connection = null;
+    }
+
+    /** To be read after its thread has ended. */
+    RecoveryChecker.Work work() {
+        return new RecoveryChecker.Work(transactions);
     }
 
     /** To be read after its thread has ended. */

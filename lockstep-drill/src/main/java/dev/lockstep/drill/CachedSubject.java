@@ -30,6 +30,10 @@ record CachedSubject(
     static final String EVICT = "evict after commit";
     static final String DELETE_TWICE = "delayed double delete";
 
+    /** Writers alone, with which those of the caches are compared. */
+    static final CachedSubject NONE =
+            new CachedSubject("no cache", Promise.SINCE_COMMIT, true, List.of(), place -> new NoCaching());
+
     /** Both levels of Lockstep, and both controls. */
     static List<CachedSubject> all() {
         return List.of(
@@ -38,13 +42,13 @@ record CachedSubject(
                         Promise.SINCE_COMMIT,
                         false,
                         List.of("changing(…) before the commit", spec(Agreement.NEVER_OLDER)),
-                        place -> new LockstepCaching(place, Agreement.NEVER_OLDER)),
+                        place -> LockstepCaching.connect(place, Agreement.NEVER_OLDER)),
                 new CachedSubject(
                         SOON_EQUAL,
                         Promise.SINCE_TOLD,
                         false,
                         List.of("changed(…) after the commit", spec(Agreement.SOON_EQUAL)),
-                        place -> new LockstepCaching(place, Agreement.SOON_EQUAL)),
+                        place -> LockstepCaching.connect(place, Agreement.SOON_EQUAL)),
                 new CachedSubject(
                         EVICT,
                         Promise.SINCE_COMMIT,

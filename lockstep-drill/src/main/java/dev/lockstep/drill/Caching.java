@@ -15,10 +15,17 @@ interface Caching extends AutoCloseable {
      *
      * @param redis the URI of the servers
      * @param name begins the keys of the cache
-     * @param pool for loads
+     * @param pool for loads and transactions
      * @param database a new connection each time
+     * @param older the release of Lockstep that it runs; null for this one
      */
-    record Place(String redis, String name, DataSource pool, DataSource database, Loader<Integer, String> loader) {}
+    record Place(
+            String redis,
+            String name,
+            DataSource pool,
+            DataSource database,
+            Loader<Integer, String> loader,
+            @Nullable OlderRelease older) {}
 
     /** Begins a process. */
     interface Connector {

@@ -4,17 +4,22 @@ import dev.lockstep.local.LocalServer;
 import io.lettuce.core.cluster.SlotHash;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import org.slf4j.LoggerFactory;
 
 /**
- * A drill of caches beside a database: a PostgreSQL, Redis servers in front of it that fail, and four ways to keep a cache at
- * once on them, two of Lockstep and two controls. Judges say where a cache and the database disagreed.
+ * A drill of caches beside a database: a database and Redis servers that both fail, and four ways to keep a cache at
+ * once on them, two of Lockstep and two controls. Judges say where a cache and the database disagreed, and whether
+ * writers were back after a fault of the database about as soon as writers without a cache.
  *
  * <pre>{@code
  * DatabaseResult result = new DatabaseDrill(DatabaseDrillSettings.random(DrillSettings.Topology.SENTINEL, 7)).run();
@@ -26,7 +31,6 @@ import org.slf4j.LoggerFactory;
 public final class DatabaseDrill {
     private static final long SECOND = 1_000_000_000;
     private static final long SAMPLE_NANOS = 100_000_000;
-    private static final Duration LONGEST_CALL = Duration.ofSeconds(60);
 
     /** Longer than anything waits that was begun before. */
     private static final long QUIET_MILLIS = 1_500;
@@ -58,7 +62,8 @@ public final class DatabaseDrill {
     public DatabaseResult run() throws InterruptedException {
         listener.onPhase("starting servers");
         LoggerFactory.getILoggerFactory(); // which complains if two threads are the first to need it
-        CompletableFuture<DrillDatabase> starting = CompletableFuture.supplyAsync(DrillDatabase::start);
+        CompletableFuture<DrillDatabase> starting =
+                CompletableFuture.supplyAsync(() -> DrillDatabase.start(settings.database(), subjects.size() + 1));
         try (Scene scene = new Scene()) {
             return scene.play(started(starting));
         } finally {
@@ -78,10 +83,14 @@ public final class DatabaseDrill {
     private final class Scene implements AutoCloseable {
         private final DrilledServers servers;
         private final List<CacheCrowd> crowds = new ArrayList<>();
+        /** Those of the caches, and last the writers without one. */
+        private final List<CacheCrowd> all = new ArrayList<>();
+
         private final List<Meddler> meddlers = new ArrayList<>();
         private volatile long origin = System.nanoTime();
         private long sampled;
         private long shown;
+        private String version = "";
 
         Scene() {
             this.servers = DrilledServers.start(
@@ -97,10 +106,15 @@ public final class DatabaseDrill {
             listener.onPhase("connecting caches");
             String redis = servers.deployment().uri();
             for (int i = 0; i < subjects.size(); i++) {
-                CacheCrowd crowd = new CacheCrowd(subjects.get(i), i, database, this::now);
-                crowds.add(crowd);
+                crowds.add(new CacheCrowd(subjects.get(i), i, database, this::now));
+            }
+            CacheCrowd plain = new CacheCrowd(CachedSubject.NONE, subjects.size(), database, this::now);
+            all.addAll(crowds);
+            all.add(plain);
+            for (CacheCrowd crowd : all) {
                 connect(crowd, redis);
             }
+            version = database.version();
             Meddler meddler = new Meddler(
                     redis,
                     subjects.stream().map(CachedSubject::prefix).toList(),
@@ -109,26 +123,47 @@ public final class DatabaseDrill {
             meddlers.add(meddler);
             listener.onPhase("running");
             origin = System.nanoTime();
-            crowds.forEach(CacheCrowd::start);
+            all.forEach(CacheCrowd::start);
             meddler.start();
             Schedule schedule = settings.schedule();
             FaultLoop faults = servers.faults(schedule, keySlots(), crowds.get(0)::answered);
             long calmNanos = DatabaseWorkload.CALM.toNanos();
-            Runnable look = () -> look(schedule.length().toNanos() + calmNanos);
-            servers.strike(faults, schedule.length(), look);
+            DatabaseStriker striker = new DatabaseStriker(
+                    settings,
+                    fault -> {
+                        database.suffer(fault);
+                        plain.hurry();
+                        ours().forEach(CacheCrowd::hurry);
+                    },
+                    this::now,
+                    listener);
+            try (striker) {
+                Runnable look = () -> {
+                    striker.tick(faults.isDone());
+                    look(Math.max(now(), schedule.length().toNanos()) + calmNanos);
+                };
+                servers.strike(faults, schedule.length(), look);
+                while (!striker.isDone()) {
+                    servers.strike(faults, Duration.ofNanos(now() + SAMPLE_NANOS), look);
+                }
+            }
             long calm = now();
-            servers.strike(faults, Duration.ofNanos(calm + calmNanos), look);
-            crowds.forEach(CacheCrowd::stop);
+            servers.strike(faults, Duration.ofNanos(calm + calmNanos), () -> look(calm + calmNanos));
+            all.forEach(CacheCrowd::stop);
             meddler.stop();
             long end = now();
             servers.recover(faults);
             listener.onPhase("waiting until all is quiet");
-            for (CacheCrowd crowd : crowds) {
-                crowd.settle(LONGEST_CALL);
+            for (CacheCrowd crowd : all) {
+                crowd.settle();
             }
             TimeUnit.MILLISECONDS.sleep(QUIET_MILLIS);
             listener.onPhase("judging");
-            return result(faults, calm, end, database);
+            return result(faults, striker, plain, calm, end);
+        }
+
+        private Stream<CacheCrowd> ours() {
+            return crowds.stream().filter(crowd -> !crowd.subject().isControl());
         }
 
         private void connect(CacheCrowd crowd, String redis) throws InterruptedException {
@@ -170,15 +205,34 @@ public final class DatabaseDrill {
             }
         }
 
-        private DatabaseResult result(FaultLoop faults, long calm, long end, DrillDatabase database) {
+        private DatabaseResult result(
+                FaultLoop faults, DatabaseStriker striker, CacheCrowd plain, long calm, long end) {
             List<FaultWindow> windows = faults.windows(end);
             String problem = faults.problem() != null || servers.isWhole()
                     ? faults.problem()
                     : "The servers were not whole when all was quiet, so that the caches could not be read";
-            CacheJudge.Surroundings surroundings = new CacheJudge.Surroundings(
-                    windows, calm, end, servers.witnesses().changes(), problem);
+            Map<String, List<RecoveryChecker.Work>> work = new LinkedHashMap<>();
+            ours().forEach(crowd -> work.put(crowd.subject().name(), crowd.work()));
+            List<DatabaseOutage> outages = RecoveryChecker.check(striker.strikes(), windows, plain.work(), work, end);
+            List<CacheResult> caches = new ArrayList<>();
+            for (CacheCrowd crowd : crowds) {
+                String first = Stream.of(problem, striker.problem(), crowd.problem())
+                        .filter(Objects::nonNull)
+                        .findFirst()
+                        .orElse(null);
+                caches.add(CacheJudge.judge(
+                        crowd.subject(),
+                        crowd.history(),
+                        new CacheJudge.Surroundings(
+                                windows, calm, end, servers.witnesses().changes(), first, outages)));
+            }
             List<String> running = new ArrayList<>(servers.description());
-            running.add(1, database.version());
+            running.add(1, version);
+            running.add("the database has a replica that follows two seconds behind");
+            if (settings.database().olderRelease() != null) {
+                running.add("the tables and one process of each of Lockstep's caches are of "
+                        + settings.database().olderRelease());
+            }
             return new DatabaseResult(
                     settings,
                     end,
@@ -187,15 +241,14 @@ public final class DatabaseDrill {
                     servers.failovers(),
                     windows,
                     servers.witnesses().lanes(end),
-                    crowds.stream()
-                            .map(crowd -> CacheJudge.judge(crowd.subject(), crowd.history(), surroundings))
-                            .toList());
+                    caches,
+                    outages);
         }
 
         @Override
         public void close() {
             meddlers.forEach(Meddler::close);
-            crowds.forEach(CacheCrowd::close);
+            all.forEach(CacheCrowd::close);
             servers.close();
         }
     }

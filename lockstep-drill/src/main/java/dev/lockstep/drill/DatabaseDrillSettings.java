@@ -14,16 +14,18 @@ import org.jspecify.annotations.Nullable;
  *
  * @param topology what is drilled
  * @param seed of the schedule and the workload
- * @param duration from the first call to the last, 10 s to 1 h; in 20 s there are two faults at least
+ * @param duration how long the faults of Redis go on, 10 s to 1 h; in 20 s there are two faults at least
  * @param faults those to draw from
  * @param serverBin the redis-server or valkey-server to run; null for the one that comes along
+ * @param database the database and its faults
  */
 public record DatabaseDrillSettings(
         Topology topology,
         long seed,
         Duration duration,
         Set<FaultKind> faults,
-        @Nullable Path serverBin) {
+        @Nullable Path serverBin,
+        DatabaseSetup database) {
 
     static final Duration USUAL_DURATION = Duration.ofSeconds(30);
 
@@ -36,6 +38,12 @@ public record DatabaseDrillSettings(
             DrillSettings.require(fault.fits(topology), fault.id() + " cannot be done to a " + topology.id());
         }
         faults = EnumSet.copyOf(faults);
+    }
+
+    /** On PostgreSQL, with all its faults. */
+    public DatabaseDrillSettings(
+            Topology topology, long seed, Duration duration, Set<FaultKind> faults, @Nullable Path serverBin) {
+        this(topology, seed, duration, faults, serverBin, DatabaseSetup.USUAL);
     }
 
     /** 30 s of the usual faults, drawn from a seed. */
@@ -54,22 +62,27 @@ public record DatabaseDrillSettings(
 
     /** The same with another seed. */
     public DatabaseDrillSettings withSeed(long other) {
-        return new DatabaseDrillSettings(topology, other, duration, faults, serverBin);
+        return new DatabaseDrillSettings(topology, other, duration, faults, serverBin, database);
     }
 
     /** The same for a longer or shorter time. */
     public DatabaseDrillSettings withDuration(Duration other) {
-        return new DatabaseDrillSettings(topology, seed, other, faults, serverBin);
+        return new DatabaseDrillSettings(topology, seed, other, faults, serverBin, database);
     }
 
     /** The same with other faults to draw from. */
     public DatabaseDrillSettings withFaults(Set<FaultKind> others) {
-        return new DatabaseDrillSettings(topology, seed, duration, others, serverBin);
+        return new DatabaseDrillSettings(topology, seed, duration, others, serverBin, database);
     }
 
     /** The same on other servers; null for those that come along. */
     public DatabaseDrillSettings withServerBin(@Nullable Path other) {
-        return new DatabaseDrillSettings(topology, seed, duration, faults, other);
+        return new DatabaseDrillSettings(topology, seed, duration, faults, other, database);
+    }
+
+    /** The same with another database. */
+    public DatabaseDrillSettings withDatabase(DatabaseSetup other) {
+        return new DatabaseDrillSettings(topology, seed, duration, faults, serverBin, other);
     }
 
     Schedule schedule() {
@@ -90,6 +103,6 @@ public record DatabaseDrillSettings(
         if (serverBin != null) {
             command.append(" --server-bin ").append(serverBin);
         }
-        return command.toString();
+        return command + database.options();
     }
 }

@@ -25,6 +25,11 @@ public final class DatabaseReport {
                     + " their own time, so two runs differ.";
 
     private static final Map<String, String> MEANINGS = Map.of(
+            DatabaseResult.BACK,
+            "The most after a fault of the database that came alone; 2 s are allowed. Writers are back when each has"
+                    + " finished two transactions and none stalls afterwards.",
+            DatabaseResult.FROM_REPLICA,
+            "The caller's own load went to a replica, and may be old as without a cache. An old value out of Redis is an old read.",
             DatabaseResult.ALLOWED,
             "Older than a commit that had ended before the read began, but the cache had not been told yet, or a failover had"
                     + " just lost it.",
@@ -126,6 +131,14 @@ public final class DatabaseReport {
 
     private String evidence() {
         Svg text = new Svg();
+        if (!result.outages().isEmpty()) {
+            list(
+                    text,
+                    " open",
+                    "Faults of the database",
+                    "times count from the end of each",
+                    result.outages().stream().map(DatabaseOutage::text).toList());
+        }
         for (CacheResult cache : result.caches()) {
             if (cache.verdict().kind() == Verdict.Kind.UNKNOWN) {
                 list(text, " open", cache.name(), "not known", cache.verdict().reasons());

@@ -16,6 +16,7 @@ import java.util.stream.Collectors;
  * @param load what the caches were asked, one line each
  * @param failovers how often another node became primary
  * @param caches those of Lockstep first, controls after them
+ * @param outages the faults of the database; {@code faults} has those of Redis
  */
 public record DatabaseResult(
         DatabaseDrillSettings settings,
@@ -25,10 +26,17 @@ public record DatabaseResult(
         int failovers,
         List<FaultWindow> faults,
         List<NodeLane> nodes,
-        List<CacheResult> caches) {
+        List<CacheResult> caches,
+        List<DatabaseOutage> outages) {
 
     /** The title of the row that counts what {@link CacheResult.Figures#allowed} does. */
     static final String ALLOWED = "old reads that are allowed";
+
+    /** Each fault of the database fails calls in many ways; the report has them all. */
+    private static final int FAILURES_SHOWN = 3;
+
+    static final String FROM_REPLICA = "  from a replica of the database";
+    static final String BACK = "writers back later than without a cache";
 
     /** The title of the rows that {@link CacheResult.Part} fills. */
     static final String PART = "the cache's part of a commit, median";
@@ -39,6 +47,20 @@ public record DatabaseResult(
         faults = List.copyOf(faults);
         nodes = List.copyOf(nodes);
         caches = List.copyOf(caches);
+        outages = List.copyOf(outages);
+    }
+
+    /** Without faults of the database. */
+    public DatabaseResult(
+            DatabaseDrillSettings settings,
+            long lengthNanos,
+            List<String> servers,
+            List<String> load,
+            int failovers,
+            List<FaultWindow> faults,
+            List<NodeLane> nodes,
+            List<CacheResult> caches) {
+        this(settings, lengthNanos, servers, load, failovers, faults, nodes, caches, List.of());
     }
 
     private List<CacheResult> ours() {
@@ -69,12 +91,33 @@ public record DatabaseResult(
                 + Headline.count(failovers, "failover");
         Verdict verdict = verdict();
         return switch (verdict.kind()) {
-            case VALID -> "Lockstep's caches agreed with the database as promised: " + met + ".";
+            case VALID -> "Lockstep's caches agreed with the database as promised: " + met + "." + recovery();
             case INVALID ->
                 "Lockstep's caches broke their promise in " + met + ": " + String.join("; ", verdict.reasons()) + ".";
             case UNKNOWN ->
                 "The drill did not see enough to say: " + verdict.reasons().get(0) + ".";
         };
+    }
+
+    private String recovery() {
+        return outages.isEmpty()
+                ? ""
+                : " Writers were back in time after " + Headline.count(outages.size(), "fault") + " of the database.";
+    }
+
+    /** The most by which its writers were later, after the faults that came alone and those that it failed. */
+    private String later(CacheResult cache) {
+        long most = -1;
+        for (DatabaseOutage outage : outages) {
+            Long back = outage.backNanos().get(cache.name());
+            if (back != null && (outage.isAlone() || outage.isLate(cache.name()))) {
+                if (back == DatabaseOutage.NEVER) {
+                    return "not back";
+                }
+                most = Math.max(most, Math.max(0, back - outage.withoutCacheNanos()));
+            }
+        }
+        return most < 0 ? "-" : VerdictTable.millis(most);
     }
 
     /** What the controls met, in a sentence each. */
@@ -108,10 +151,17 @@ public record DatabaseResult(
                     cells(cache -> VerdictTable.number(found(cache, what))),
                     caches.stream().map(cache -> found(cache, what) > 0).toList()));
         }
+        rows.add(new VerdictTable.Row(
+                BACK,
+                cells(this::later),
+                caches.stream()
+                        .map(cache -> outages.stream().anyMatch(outage -> outage.isLate(cache.name())))
+                        .toList()));
         rows.add(plain(ALLOWED, figures -> VerdictTable.number(figures.allowed())));
         rows.add(plain("reads", figures -> VerdictTable.number(figures.reads())));
         rows.add(plain("  from Redis", figures -> percent(figures.hits())));
         rows.add(plain("  from Redis, outside of faults", figures -> percent(figures.calmHits())));
+        rows.add(plain(FROM_REPLICA, figures -> VerdictTable.number(figures.fromReplica())));
         rows.add(plain("transactions committed", figures -> VerdictTable.number(figures.commits())));
         rows.add(plain("calls failed", figures -> VerdictTable.number(figures.failed())));
         rows.add(plain(
@@ -154,6 +204,7 @@ public record DatabaseResult(
     public String text() {
         StringBuilder text = new StringBuilder(
                 VerdictTable.text(rows(), caches.stream().map(CacheResult::name).toList()));
+        outages.forEach(outage -> text.append("  " + outage.text() + "\n"));
         for (CacheResult cache : caches) {
             cache.verdict()
                     .reasons()
@@ -162,7 +213,8 @@ public record DatabaseResult(
                             .append(": ")
                             .append(reason)
                             .append('\n'));
-            failures(cache.figures().failures())
+            failures(cache.figures().failures()).stream()
+                    .limit(FAILURES_SHOWN)
                     .forEach(line -> text.append("  ")
                             .append(cache.name())
                             .append(", failed: ")

@@ -9,16 +9,19 @@ import java.util.TreeSet;
 final class DatabaseWorkload {
     static final int PROCESSES = 2;
     static final int READERS = 4;
-    static final int WRITERS = 2;
-    static final int READS_PER_SECOND = 125;
-    static final int TRANSACTIONS_PER_SECOND = 8;
-    static final int DELETIONS_PER_SECOND = 8;
+    static final int WRITERS = 8;
+    static final int CONNECTIONS = 5;
+    static final int READS_PER_SECOND = 50;
+    static final int TRANSACTIONS_PER_SECOND = 1;
+    static final int DELETIONS_PER_SECOND = 4;
 
     /** How long the caches are used after the last fault. How fast they are is told of this time: the JVM is warm then. */
-    static final Duration CALM = Duration.ofSeconds(8);
+    static final Duration CALM = Duration.ofSeconds(4);
 
     private static final int HOT = 8;
     private static final int TOGETHER = 10;
+    /** More keys than a cache locks one by one. */
+    private static final int MANY = 34;
 
     /** How a transaction ends. */
     enum End {
@@ -50,11 +53,12 @@ final class DatabaseWorkload {
         return List.of(
                 Items.COUNT + " rows for each cache; every second read or write is of one of " + HOT,
                 PROCESSES + " processes for each cache, with clients of their own; each has " + READERS
-                        + " readers and " + WRITERS + " writers",
+                        + " readers and " + WRITERS + " writers on a HikariCP pool of " + CONNECTIONS + " connections",
+                "the same writers run without a cache, too; a writer repeats a transaction that fails",
                 READS_PER_SECOND + " reads per second and reader; 1 in 20 gets " + TOGETHER + " rows at once",
                 TRANSACTIONS_PER_SECOND
-                        + " transactions per second and writer, which take up to 8 ms, 1 in 20 up to 150 ms;"
-                        + " 1 in 5 changes several rows, 1 in 100 clears the whole cache",
+                        + " transaction per second and writer, which takes up to 8 ms, 1 in 20 up to 150 ms;"
+                        + " 1 in 5 changes several rows, 1 in 50 changes " + MANY + ", 1 in 50 clears the whole cache",
                 "1 in 5 commits comes up to 8 ms late; 1 in 25 writers loses the connection before the commit, and 1 in 25"
                         + " dies right after it",
                 "1 in 20 loads takes up to 30 ms longer, 1 in 400 up to 900 ms",
@@ -82,8 +86,9 @@ final class DatabaseWorkload {
     }
 
     Transaction transaction() {
-        List<Integer> rows = random.nextInt(5) == 0 ? rows(2 + random.nextInt(2)) : List.of(row());
-        boolean all = random.nextInt(100) == 0;
+        int size = random.nextInt(50);
+        List<Integer> rows = rows(size == 0 ? MANY : size <= 10 ? 2 + random.nextInt(2) : 1);
+        boolean all = random.nextInt(50) == 0;
         long work = random.nextInt(20) == 0 ? 50 + random.nextInt(100) : random.nextInt(9);
         long commit = random.nextInt(5) == 0 ? random.nextInt(9) : 0;
         int fate = random.nextInt(25);
@@ -95,6 +100,11 @@ final class DatabaseWorkload {
     synchronized long loadMillis() {
         int luck = random.nextInt(400);
         return luck == 0 ? 600 + random.nextInt(300) : luck <= 20 ? 1 + random.nextInt(30) : 0;
+    }
+
+    /** How long after the begin of a fault of Redis one of the database begins. */
+    long faultMillis() {
+        return random.nextInt(2_000);
     }
 
     int cache(int caches) {

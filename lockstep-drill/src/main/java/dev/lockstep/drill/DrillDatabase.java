@@ -2,71 +2,146 @@ package dev.lockstep.drill;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import dev.lockstep.localdatabase.DatabasePair;
 import dev.lockstep.readthrough.CachedDatabase;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
+import java.net.URLClassLoader;
+import java.nio.file.Path;
 import java.sql.Connection;
+import java.sql.Driver;
+import java.sql.DriverManager;
 import java.sql.SQLException;
-import java.sql.Statement;
+import java.util.ArrayList;
+import java.util.HashSet;
+import java.util.List;
 import java.util.Objects;
-import javax.sql.DataSource;
+import java.util.ServiceLoader;
+import java.util.Set;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
-/** The PostgreSQL of a drill, with the tables of Lockstep. */
+/** The database servers of a drill, with the tables of Lockstep and the rows of all caches. */
 final class DrillDatabase implements AutoCloseable {
+    private static final Set<Path> DRIVERS = new HashSet<>();
 
-    private final LocalPostgres postgres;
+    private final DatabaseSetup setup;
+    private final @Nullable OlderRelease older;
+    private final DatabasePair pair;
 
-    private DrillDatabase(LocalPostgres postgres) {
-        this.postgres = postgres;
+    private DrillDatabase(DatabaseSetup setup) {
+        this.setup = setup;
+        older = setup.olderRelease() == null ? null : new OlderRelease(setup.olderRelease());
+        if (setup.driver() != null) {
+            register(setup.driver());
+        }
+        if (setup.databaseBin() != null) {
+            pair = DatabasePair.of(setup.databaseBin());
+        } else if (setup.pgpoolBin() != null) {
+            pair = DatabasePair.behindPgpool(setup.pgpoolBin());
+        } else {
+            pair = DatabasePair.postgresql();
+        }
     }
 
-    /** Starts it on a free port. */
-    static DrillDatabase start() {
-        DrillDatabase database = new DrillDatabase(LocalPostgres.start());
-        boolean done = false;
+    /** Starts them on free ports. */
+    static DrillDatabase start(DatabaseSetup setup, int caches) {
+        DrillDatabase database = new DrillDatabase(setup);
         try {
-            database.createTables();
-            done = true;
+            database.createTables(caches);
             return database;
+        } catch (RuntimeException e) {
+            database.close();
+            throw e;
+        }
+    }
+
+    /** Behind a proxy, because DriverManager gives a caller only drivers whose class the caller can load. */
+    private static synchronized void register(Path jar) {
+        if (DRIVERS.contains(jar)) {
+            return;
+        }
+        ClassLoader loader = new URLClassLoader(Reflection.jar(jar), DrillDatabase.class.getClassLoader());
+        try {
+            for (Driver driver : ServiceLoader.load(Driver.class, loader)) {
+                if (loader.equals(driver.getClass().getClassLoader())) {
+                    DriverManager.registerDriver(Reflection.proxy(
+                            Driver.class, (proxy, method, arguments) -> Reflection.invoke(method, driver, arguments)));
+                }
+            }
+        } catch (SQLException e) {
+            throw new IllegalStateException("Cannot register the driver in " + jar + ": " + e.getMessage(), e);
+        }
+        DRIVERS.add(jar);
+    }
+
+    private void createTables(int caches) {
+        ClassLoader release = older == null ? CachedDatabase.class.getClassLoader() : older;
+        String file = "dev/lockstep/readthrough/" + (isMysql() ? "mysql.sql" : "postgresql.sql");
+        try (InputStream migration = Objects.requireNonNull(release.getResourceAsStream(file))) {
+            String script = new String(migration.readAllBytes(), UTF_8).replaceAll("(?m)^--.*$", "");
+            List<String> statements = new ArrayList<>(List.of(script.split(";", -1)));
+            statements.removeIf(String::isBlank);
+            statements.add(Items.TABLE);
+            IntStream.range(0, caches)
+                    .forEach(cache -> statements.add(items(cache).insertion()));
+            pair.run(statements.toArray(String[]::new));
         } catch (IOException e) {
             throw new UncheckedIOException(e);
-        } catch (SQLException e) {
-            throw new IllegalStateException("PostgreSQL does not take its tables: " + e.getMessage(), e);
-        } finally {
-            if (!done) {
-                database.close();
-            }
         }
     }
 
-    private void createTables() throws IOException, SQLException {
-        try (InputStream migration =
-                        Objects.requireNonNull(CachedDatabase.class.getResourceAsStream("postgresql.sql"));
-                Connection connection = source().getConnection();
-                Statement statement = connection.createStatement()) {
-            statement.execute(new String(migration.readAllBytes(), UTF_8));
-            statement.execute(Items.TABLE);
-        }
+    private boolean isMysql() {
+        return pair.primary().isMysql();
     }
 
-    /** A new connection each time. */
-    DataSource source() {
-        return postgres.source();
+    Items items(int cache) {
+        return new Items(cache, isMysql());
+    }
+
+    /** The release that shares the database with this one, if any. */
+    @Nullable
+    OlderRelease older() {
+        return older;
+    }
+
+    /** The address that applications use. */
+    String url() {
+        return pair.url();
+    }
+
+    /** A connection straight to the primary, for the truth. */
+    Connection primary() throws SQLException {
+        return DriverManager.getConnection(pair.primary().url(DatabasePair.DATABASE));
+    }
+
+    /** Returns when the database accepts writes again. */
+    void suffer(DatabaseFault fault) {
+        switch (fault) {
+            case END_CONNECTIONS -> pair.endConnections();
+            case RESTART -> pair.restart();
+            case SWITCHOVER -> pair.switchOver();
+        }
     }
 
     /** What runs, such as {@code PostgreSQL 14.22}. */
     String version() {
-        try (Connection connection = source().getConnection()) {
+        try (Connection connection = primary()) {
             return connection.getMetaData().getDatabaseProductName() + " "
-                    + connection.getMetaData().getDatabaseProductVersion().replaceFirst(" .*", "");
+                    + connection.getMetaData().getDatabaseProductVersion().replaceFirst("[ -].*", "")
+                    + (setup.pgpoolBin() == null ? "" : " behind Pgpool-II");
         } catch (SQLException e) {
-            throw new IllegalStateException("PostgreSQL does not answer: " + e.getMessage(), e);
+            throw new IllegalStateException("The database does not answer: " + e.getMessage(), e);
         }
     }
 
     @Override
     public void close() {
-        postgres.close();
+        try (older) {
+            pair.close();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
     }
 }

@@ -7,15 +7,15 @@ import java.sql.SQLException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The rows behind one cache.
  *
  * @param cache its number; all caches share the table
  */
-record Items(int cache) {
+record Items(int cache, boolean isMysql) {
 
     /** How many rows each cache has, from 0. */
     static final int COUNT = 40;
@@ -28,26 +28,27 @@ record Items(int cache) {
     static final String TABLE = "create table item (cache int, id int, number bigint not null, writer bigint not null,"
             + " primary key (cache, id))";
 
-    /** Before anybody reads. */
-    void insert(Connection database) throws SQLException {
-        try (PreparedStatement insert =
-                database.prepareStatement("insert into item select ?, id, ?, ? from generate_series(0, ?) id")) {
-            insert.setInt(1, cache);
-            insert.setLong(2, Version.FIRST.number());
-            insert.setLong(3, Version.FIRST.writer());
-            insert.setInt(4, SPARE);
-            insert.executeUpdate();
-        }
+    /** What a row says, and on which kind of server. */
+    record Answer(Version version, boolean fromReplica) {}
+
+    /** The statement that makes them. */
+    String insertion() {
+        return IntStream.rangeClosed(0, SPARE)
+                .mapToObj(row ->
+                        "(" + cache + ", " + row + ", " + Version.FIRST.number() + ", " + Version.FIRST.writer() + ")")
+                .collect(Collectors.joining(", ", "insert into item values ", ""));
     }
 
-    @Nullable
-    String load(Connection database, int row) throws SQLException {
-        try (PreparedStatement query =
-                database.prepareStatement("select number, writer from item where cache = ? and id = ?")) {
+    Answer load(Connection database, int row) throws SQLException {
+        // Not pg_is_in_recovery(): Pgpool-II sends a query with a volatile function to the primary.
+        String replica = isMysql ? "@@read_only" : "current_setting('in_hot_standby') = 'on'";
+        try (PreparedStatement query = database.prepareStatement(
+                "select number, writer, " + replica + " from item where cache = ? and id = ?")) {
             query.setInt(1, cache);
             query.setInt(2, row);
             ResultSet found = query.executeQuery();
-            return found.next() ? new Version(found.getLong(1), found.getLong(2)).text() : null;
+            found.next();
+            return new Answer(new Version(found.getLong(1), found.getLong(2)), found.getBoolean(3));
         }
     }
 
@@ -69,10 +70,15 @@ record Items(int cache) {
     /** Makes the next version of a row, which nobody else sees until the commit. Waits for others who change it. */
     Version change(Connection transaction, int row, long writer) throws SQLException {
         try (PreparedStatement update = transaction.prepareStatement(
-                "update item set number = number + 1, writer = ? where cache = ? and id = ? returning number")) {
+                "update item set number = number + 1, writer = ? where cache = ? and id = ?"
+                        + (isMysql ? "" : " returning number"))) {
             update.setLong(1, writer);
             update.setInt(2, cache);
             update.setInt(3, row);
+            if (isMysql) {
+                update.executeUpdate();
+                return load(transaction, row).version();
+            }
             ResultSet changed = update.executeQuery();
             changed.next();
             return new Version(changed.getLong(1), writer);

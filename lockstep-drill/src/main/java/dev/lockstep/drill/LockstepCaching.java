@@ -11,6 +11,7 @@ import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
@@ -28,7 +29,7 @@ class LockstepCaching implements Caching {
         redis = Lockstep.connect(place.redis());
         boolean done = false;
         try {
-            database = CachedDatabase.of(redis, place.pool(), place.database());
+            database = CachedDatabase.of(redis, place.pool());
             cache = database.cache(place.name(), place.loader(), spec(agreement));
             done = true;
         } finally {
@@ -36,6 +37,12 @@ class LockstepCaching implements Caching {
                 redis.close();
             }
         }
+    }
+
+    static Caching connect(Place place, Agreement agreement) throws Exception {
+        return place.older() == null
+                ? new LockstepCaching(place, agreement)
+                : new OlderCaching(place.older(), place, agreement);
     }
 
     static CacheSpec<String> spec(Agreement agreement) {
@@ -64,16 +71,25 @@ class LockstepCaching implements Caching {
         }
     }
 
-    /** An application that hears that Redis did not take it says it again. */
     @Override
     public void afterCommit(Changed changed) throws Exception {
-        while (agreement == Agreement.SOON_EQUAL) {
-            try {
+        if (agreement == Agreement.SOON_EQUAL) {
+            untilRedisTakes(() -> {
                 if (changed.all()) {
                     cache.changedAll();
                 } else {
                     cache.changed(changed.rows());
                 }
+                return changed;
+            });
+        }
+    }
+
+    /** An application that hears that Redis did not take it says it again. */
+    static void untilRedisTakes(Callable<?> change) throws Exception {
+        while (true) {
+            try {
+                change.call();
                 return;
             } catch (RedisException e) {
                 TimeUnit.MILLISECONDS.sleep(PAUSE_MILLIS);

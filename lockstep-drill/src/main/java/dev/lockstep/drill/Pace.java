@@ -1,5 +1,7 @@
 package dev.lockstep.drill;
 
+import java.util.concurrent.Semaphore;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongSupplier;
 
@@ -14,6 +16,13 @@ final class Pace {
         this.clock = clock;
         this.period = 1_000_000_000L / perSecond;
         this.due = clock.getAsLong() + (long) (period * offset);
+    }
+
+    /** Each permit allows one more call at once. */
+    void await(Semaphore hurry) throws InterruptedException {
+        if (!hurry.tryAcquire(due - clock.getAsLong(), TimeUnit.NANOSECONDS)) {
+            await();
+        }
     }
 
     void await() {

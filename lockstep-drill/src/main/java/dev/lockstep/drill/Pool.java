@@ -1,88 +1,47 @@
 package dev.lockstep.drill;
 
-import java.io.PrintWriter;
-import java.lang.reflect.InvocationTargetException;
-import java.lang.reflect.Proxy;
+import com.zaxxer.hikari.HikariDataSource;
+import com.zaxxer.hikari.util.DriverDataSource;
 import java.sql.Connection;
 import java.sql.SQLException;
-import java.sql.SQLFeatureNotSupportedException;
-import java.util.Deque;
-import java.util.concurrent.ConcurrentLinkedDeque;
-import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.logging.Logger;
+import java.util.Properties;
+import java.util.concurrent.TimeUnit;
 import javax.sql.DataSource;
-import org.jspecify.annotations.Nullable;
 
-/** Connections to a database that are used again, as the pool of an application has them. Thread-safe. */
-final class Pool implements DataSource {
-    private final DataSource source;
-    private final Deque<Connection> free = new ConcurrentLinkedDeque<>();
+/** The connections of one process of an application. */
+final class Pool {
+    private static final int TRIES = 200;
+    private static final long PAUSE_MILLIS = 100;
 
-    Pool(DataSource source) {
-        this.source = source;
+    private Pool() {}
+
+    /** A new connection each time. */
+    static DataSource none(String url) {
+        return new DriverDataSource(url, null, new Properties(), null, null);
     }
 
-    @Override
-    public Connection getConnection() throws SQLException {
-        Connection known = free.poll();
-        while (known != null && known.isClosed()) {
-            known = free.poll();
+    /** HikariCP with a limit, and otherwise with its defaults. */
+    static HikariDataSource limited(String url) {
+        DataSource source = none(url);
+        HikariDataSource pool = new HikariDataSource();
+        pool.setMaximumPoolSize(DatabaseWorkload.CONNECTIONS);
+        pool.setDataSource(Reflection.proxy(
+                DataSource.class,
+                (proxy, method, arguments) -> method.getName().equals("getConnection")
+                        ? connect(source)
+                        : Reflection.invoke(method, source, arguments)));
+        return pool;
+    }
+
+    /** At a steady pace. HikariCP would double its pauses up to 5 s, and luck would decide which pool is back first. */
+    private static Connection connect(DataSource source) throws SQLException, InterruptedException {
+        for (int i = 1; i < TRIES; i++) {
+            try {
+                return source.getConnection();
+            } catch (SQLException e) {
+                TimeUnit.MILLISECONDS.sleep(PAUSE_MILLIS);
+            }
         }
-        return lent(known == null ? source.getConnection() : known);
-    }
-
-    /** The same connection, which comes back when it is closed. */
-    private Connection lent(Connection own) {
-        AtomicBoolean returned = new AtomicBoolean();
-        return (Connection) Proxy.newProxyInstance(
-                Pool.class.getClassLoader(), new Class<?>[] {Connection.class}, (proxy, method, arguments) -> {
-                    if (method.getName().equals("close")) {
-                        if (!returned.getAndSet(true)) {
-                            free.push(own);
-                        }
-                        return null;
-                    }
-                    try {
-                        return method.invoke(own, arguments);
-                    } catch (InvocationTargetException e) {
-                        throw e.getCause();
-                    }
-                });
-    }
-
-    @Override
-    public Connection getConnection(String user, String password) throws SQLException {
-        throw new SQLFeatureNotSupportedException();
-    }
-
-    @Override
-    public @Nullable PrintWriter getLogWriter() {
-        return null;
-    }
-
-    @Override
-    public void setLogWriter(PrintWriter out) {}
-
-    @Override
-    public void setLoginTimeout(int seconds) {}
-
-    @Override
-    public int getLoginTimeout() {
-        return 0;
-    }
-
-    @Override
-    public Logger getParentLogger() throws SQLFeatureNotSupportedException {
-        throw new SQLFeatureNotSupportedException();
-    }
-
-    @Override
-    public <T> T unwrap(Class<T> type) throws SQLException {
-        return source.unwrap(type);
-    }
-
-    @Override
-    public boolean isWrapperFor(Class<?> type) throws SQLException {
-        return source.isWrapperFor(type);
+        return source.getConnection();
     }
 }

@@ -24,6 +24,14 @@ class CacheCheckerTest {
     }
 
     @Test
+    void anOldValueOfAReplicaIsRightOnlyForTheCallThatLoadedIt() {
+        CacheStory story = new CacheStory().commit(2, 10, 20, 30).loadFromReplica(1, 40, 41);
+
+        assertThat(old(story, SINCE_COMMIT)).isZero();
+        assertThat(old(story.read(1, 42, 43), SINCE_COMMIT)).isEqualTo(1);
+    }
+
+    @Test
     void aReadThatBeganAfterACommitMustSeeIt() {
         CacheStory story = new CacheStory().commit(2, 10, 20, 30);
 

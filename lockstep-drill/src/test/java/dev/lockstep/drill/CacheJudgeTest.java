@@ -8,6 +8,7 @@ import dev.lockstep.drill.CacheHistory.Sample;
 import dev.lockstep.drill.CachedSubject.Promise;
 import java.util.Collections;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
@@ -37,7 +38,8 @@ class CacheJudgeTest {
     private static final PrimaryChange FAILOVER =
             new PrimaryChange(0, 3 * SECOND, 3 * SECOND + MILLI, "node-1", "node-2");
 
-    private static CacheResult judged(CacheStory story, int failovers, @Nullable String problem) {
+    private static CacheResult judged(
+            CacheStory story, int failovers, @Nullable String problem, DatabaseOutage... outages) {
         CachedSubject subject = new CachedSubject("any", Promise.SINCE_COMMIT, false, List.of(), place -> {
             throw new IllegalStateException("Nobody connects");
         });
@@ -49,7 +51,8 @@ class CacheJudgeTest {
                         KILL.settledNanos(),
                         10 * SECOND,
                         Collections.nCopies(failovers, FAILOVER),
-                        problem));
+                        problem,
+                        List.of(outages)));
     }
 
     private static Verdict.Kind verdict(CacheStory story, int failovers) {
@@ -66,6 +69,29 @@ class CacheJudgeTest {
         assertThat(result.figures().part()).isEqualTo(new CacheResult.Part(MILLI, MILLI, 1_500 * MILLI));
         assertThat(result.figures().commits()).isEqualTo(1);
         assertThat(result.throughput().reads().get(0)).isEqualTo(50);
+    }
+
+    private static DatabaseOutage restart(long due, long back) {
+        return new DatabaseOutage(DatabaseFault.RESTART, 5 * SECOND, 6 * SECOND, 6 * SECOND, due, Map.of("any", back));
+    }
+
+    @Test
+    void callsMayFailWithTheDatabaseButWritersMustBeBackInTime() {
+        CacheStory story = story();
+        story.failures.addAll(Collections.nCopies(100, new Failure(6 * SECOND, "SQLException: no", false)));
+
+        assertThat(judged(story, 1, null, restart(8 * SECOND, 8 * SECOND))
+                        .verdict()
+                        .kind())
+                .isEqualTo(Verdict.Kind.VALID);
+        assertThat(judged(story, 1, null, restart(8 * SECOND, 9 * SECOND))
+                        .verdict()
+                        .kind())
+                .isEqualTo(Verdict.Kind.INVALID);
+        assertThat(judged(story, 1, null, restart(DatabaseOutage.NEVER, 9 * SECOND))
+                        .verdict()
+                        .kind())
+                .isEqualTo(Verdict.Kind.UNKNOWN);
     }
 
     @Test

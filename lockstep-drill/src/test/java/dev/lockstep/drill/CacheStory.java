@@ -29,7 +29,12 @@ final class CacheStory {
     }
 
     CacheStory read(Version seen, long from, long to) {
-        reads.add(new Read(0, seen, nanos(from), nanos(to)));
+        reads.add(new Read(0, seen, nanos(from), nanos(to), false));
+        return this;
+    }
+
+    CacheStory loadFromReplica(long number, long from, long to) {
+        reads.add(new Read(0, version(number), nanos(from), nanos(to), true));
         return this;
     }
 

@@ -8,6 +8,7 @@ import java.sql.SQLException;
 import java.time.Duration;
 import java.util.EnumSet;
 import java.util.List;
+import java.util.Set;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
@@ -15,9 +16,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** That a drill of caches finds Lockstep's true, and those that are not. */
 @Tag("long")
-@Execution(
-        ExecutionMode
-                .SAME_THREAD) // the programs of PostgreSQL are unpacked once for a JVM, and go with the first drill
+@Execution(ExecutionMode.SAME_THREAD) // a drill measures how soon writers are back
 class DatabaseDrillIT {
 
     private static DatabaseDrillSettings brief() {
@@ -38,6 +37,7 @@ class DatabaseDrillIT {
                 .hasSize(2)
                 .anyMatch(cache -> cache.verdict().kind() == Verdict.Kind.INVALID);
         assertThat(result.failovers()).isPositive();
+        assertThat(result.outages()).extracting(DatabaseOutage::kind).contains(DatabaseFault.values());
     }
 
     /** Tells the cache of a transaction that has been committed already. */
@@ -67,7 +67,8 @@ class DatabaseDrillIT {
         CachedSubject late =
                 new CachedSubject("told too late", CachedSubject.Promise.SINCE_COMMIT, false, List.of(), Late::new);
 
-        DatabaseResult result = new DatabaseDrill(brief(), List.of(late)).run();
+        DatabaseResult result =
+                new DatabaseDrill(brief().withDatabase(DatabaseSetup.USUAL.withFaults(Set.of())), List.of(late)).run();
 
         assertThat(result.verdict().kind()).as(result.text()).isEqualTo(Verdict.Kind.INVALID);
         assertThat(DatabaseResult.found(result.caches().get(0), Disagreement.OLD_READ))

@@ -9,6 +9,7 @@ import java.time.Duration;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.LongStream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
@@ -33,6 +34,12 @@ class DatabaseDrillSettingsTest {
                     .allMatch(step -> step.at().plus(step.fault().lasting()).compareTo(SHORT.plusSeconds(7)) <= 0);
         }
         assertThat(drawn).isEqualTo(brief(topology, 1).faults());
+    }
+
+    @Test
+    void sixSeedsHaveTheFaultsOfTheDatabaseInAllOrders() {
+        assertThat(LongStream.range(5, 11).mapToObj(seed -> DatabaseStriker.order(DatabaseSetup.USUAL.faults(), seed)))
+                .doesNotHaveDuplicates();
     }
 
     @Test

@@ -4,6 +4,8 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.net.ServerSocket;
 import java.net.Socket;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.IntSupplier;
 
 /** A port that leads each new connection to the server of the moment and leaves open ones alone, as a name in DNS does. */
@@ -13,6 +15,8 @@ final class Address implements AutoCloseable {
 
     private final ServerSocket listener;
     private final IntSupplier target;
+    private final Set<Socket> callers = ConcurrentHashMap.newKeySet();
+    private volatile boolean cut;
 
     Address(IntSupplier target) {
         this.target = target;
@@ -26,6 +30,21 @@ final class Address implements AutoCloseable {
 
     int port() {
         return listener.getLocalPort();
+    }
+
+    /** Ends all connections, and takes no new ones until the work is done. */
+    void cutDuring(Runnable work) {
+        cut = true;
+        try {
+            for (Socket caller : callers) {
+                caller.close();
+            }
+            work.run();
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        } finally {
+            cut = false;
+        }
     }
 
     private void accept() {
@@ -42,6 +61,10 @@ final class Address implements AutoCloseable {
     private void relay(Socket caller) {
         try (caller;
                 Socket server = new Socket()) {
+            callers.add(caller);
+            if (cut) {
+                return;
+            }
             server.connect(Home.loopback(target.getAsInt()));
             server.setTcpNoDelay(true);
             caller.setTcpNoDelay(true);
@@ -49,6 +72,8 @@ final class Address implements AutoCloseable {
             copy(server, caller);
         } catch (IOException e) {
             // the server is down, and the caller sees its connection end
+        } finally {
+            callers.remove(caller);
         }
     }
 

@@ -28,6 +28,11 @@ public final class DatabasePair implements AutoCloseable {
     private volatile LocalDatabase primary;
     private volatile LocalDatabase replica;
     private int port;
+    /**
+     * Runs a fault. Pgpool-II sleeps five seconds for each server that announces the end of a session, which would hide how soon an
+     * application is back. So its connections are cut first.
+     */
+    private Consumer<Runnable> strike = Runnable::run;
 
     private DatabasePair(LocalDatabase first, LocalDatabase second) {
         primary = first;
@@ -93,6 +98,7 @@ public final class DatabasePair implements AutoCloseable {
         Home home = new Home("QUIT");
         ends.add(0, home::close);
         port = home.port();
+        strike = fault -> address.cutDuring(() -> ofReplica.cutDuring(fault));
         home.serve(Pgpool.command(program, home, address, ofReplica, settings), url());
     }
 
@@ -126,8 +132,10 @@ public final class DatabasePair implements AutoCloseable {
 
     /** Ends all connections of the application, on both servers. */
     public void endConnections() {
-        replica.endConnections(USER);
-        primary.endConnections(USER);
+        strike.accept(() -> {
+            replica.endConnections(USER);
+            primary.endConnections(USER);
+        });
     }
 
     /** Crashes the primary and starts it again. It loses no commit. */
@@ -145,12 +153,14 @@ public final class DatabasePair implements AutoCloseable {
         LocalDatabase next = replica;
         next.lag(Duration.ZERO);
         next.catchUp(old);
-        old.handOver(next);
-        next.takeOver();
-        old.follow(next);
-        old.lag(LAG);
-        replica = old;
-        primary = next;
+        strike.accept(() -> {
+            old.handOver(next);
+            next.takeOver();
+            old.follow(next);
+            old.lag(LAG);
+            replica = old;
+            primary = next;
+        });
     }
 
     @Override

@@ -1,0 +1,51 @@
+package dev.lockstep.drill;
+
+import java.util.Arrays;
+import java.util.EnumSet;
+import java.util.Locale;
+import java.util.Set;
+import java.util.stream.Collectors;
+
+/** What a drill does to the database behind its caches. */
+public enum DatabaseFault {
+    /** The application's connections are ended. */
+    END_CONNECTIONS,
+    /** The primary crashes and starts again. */
+    RESTART,
+    /** The replica gets every commit and is promoted; the old primary follows it two seconds behind. */
+    SWITCHOVER;
+
+    /** Its name on the command line, such as {@code end-connections}. */
+    public String id() {
+        return name().toLowerCase(Locale.ROOT).replace('_', '-');
+    }
+
+    /** From names that commas separate, or {@code none}. Throws an IllegalArgumentException for an unknown name. */
+    public static Set<DatabaseFault> parse(String list) {
+        Set<DatabaseFault> faults = EnumSet.noneOf(DatabaseFault.class);
+        if (!list.equals("none")) {
+            for (String id : list.split(",", -1)) {
+                faults.add(Arrays.stream(values())
+                        .filter(fault -> fault.id().equals(id.strip()))
+                        .findFirst()
+                        .orElseThrow(() -> new IllegalArgumentException("the faults of the database are "
+                                + text(Set.of(values())) + " or none; got '" + id + "'")));
+            }
+        }
+        return faults;
+    }
+
+    static String text(Set<DatabaseFault> faults) {
+        return faults.isEmpty()
+                ? "none"
+                : faults.stream().sorted().map(DatabaseFault::id).collect(Collectors.joining(","));
+    }
+
+    String what() {
+        return switch (this) {
+            case END_CONNECTIONS -> "database's connections ended";
+            case RESTART -> "database restarted";
+            case SWITCHOVER -> "database switched over";
+        };
+    }
+}

@@ -1,0 +1,55 @@
+package dev.lockstep.drill;
+
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.Map;
+
+/**
+ * One fault of the database, and when writers were back after it. Times are nanoseconds since the first call, or {@link #NEVER}.
+ *
+ * @param healedNanos when the database accepted writes again
+ * @param withoutCacheNanos when the writers without a cache were back
+ * @param dueNanos when those with a cache had to be back: two seconds later, or two seconds after another fault that came between
+ * @param backNanos when the writers of each of Lockstep's caches were back, by its name
+ */
+public record DatabaseOutage(
+        DatabaseFault kind,
+        long fromNanos,
+        long healedNanos,
+        long withoutCacheNanos,
+        long dueNanos,
+        Map<String, Long> backNanos) {
+
+    /** Not before the end of the drill. */
+    public static final long NEVER = CacheHistory.NEVER;
+
+    public DatabaseOutage {
+        backNanos = Collections.unmodifiableMap(new LinkedHashMap<>(backNanos));
+    }
+
+    /** Whether no other fault put off the time at which writers had to be back. */
+    public boolean isAlone() {
+        return dueNanos - withoutCacheNanos == RecoveryChecker.ALLOWED;
+    }
+
+    /** Whether the writers of this cache were back too late. */
+    public boolean isLate(String cache) {
+        return backNanos.getOrDefault(cache, 0L) > dueNanos;
+    }
+
+    String title() {
+        return kind.what() + " at " + Evidence.at(fromNanos);
+    }
+
+    /** One sentence with all its times. */
+    String text() {
+        StringBuilder text = new StringBuilder(title() + (isAlone() ? "" : ", beside another fault")
+                + ": writers back without a cache " + after(withoutCacheNanos));
+        backNanos.forEach((cache, back) -> text.append(", " + cache + " " + after(back)));
+        return text.toString();
+    }
+
+    String after(long moment) {
+        return moment == NEVER ? "not at all" : "after " + VerdictTable.millis(moment - healedNanos);
+    }
+}

@@ -1,0 +1,54 @@
+package dev.lockstep.drill;
+
+import java.nio.file.Path;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Which database a drill of caches starts, what happens to it, and which releases share it.
+ *
+ * @param faults may be empty
+ * @param databaseBin the server of MariaDB or MySQL; null for the PostgreSQL that comes along
+ * @param driver the jar of its JDBC driver; null if that is on the class path
+ * @param pgpoolBin Pgpool-II, to stand in front of PostgreSQL; null for none
+ * @param olderRelease the {@code lockstep.jar} of an older release, which then makes the tables and runs one of the two processes of
+ *     each of Lockstep's caches; null for none
+ */
+public record DatabaseSetup(
+        Set<DatabaseFault> faults,
+        @Nullable Path databaseBin,
+        @Nullable Path driver,
+        @Nullable Path pgpoolBin,
+        @Nullable Path olderRelease) {
+
+    /** PostgreSQL with all faults. */
+    public static final DatabaseSetup USUAL = new DatabaseSetup(Set.of(DatabaseFault.values()), null, null, null, null);
+
+    public DatabaseSetup {
+        DrillSettings.require(
+                databaseBin == null || pgpoolBin == null,
+                "Pgpool-II needs PostgreSQL; leave out --database-bin or --pgpool-bin");
+        DrillSettings.require(
+                driver == null || databaseBin != null,
+                "the driver of PostgreSQL comes along; leave out --database-driver, or add --database-bin");
+        faults = Set.copyOf(faults);
+    }
+
+    /** The same with other faults. */
+    public DatabaseSetup withFaults(Set<DatabaseFault> others) {
+        return new DatabaseSetup(others, databaseBin, driver, pgpoolBin, olderRelease);
+    }
+
+    /** Its part of a command line. */
+    String options() {
+        return option("--database-faults", faults.equals(USUAL.faults) ? null : DatabaseFault.text(faults))
+                + option("--database-bin", databaseBin)
+                + option("--database-driver", driver)
+                + option("--pgpool-bin", pgpoolBin)
+                + option("--older-release", olderRelease);
+    }
+
+    private static String option(String name, @Nullable Object value) {
+        return value == null ? "" : " " + name + " " + value;
+    }
+}

@@ -1,0 +1,130 @@
+package dev.lockstep.drill;
+
+import dev.lockstep.drill.RecoveryChecker.Strike;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Deque;
+import java.util.List;
+import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Causes the faults of the database: one beside every second fault of Redis, and two alone when those of Redis are over.
+ *
+ * <p>The kinds take turns, so each drill meets all of them. Each fault runs in a thread of its own, because the drill's thread must
+ * go on with Redis.
+ */
+final class DatabaseStriker implements AutoCloseable {
+    private static final int ALONE = 2;
+    /** Longer than writers may take, so that the next fault does not excuse them. */
+    private static final long PAUSE = 2 * RecoveryChecker.ALLOWED;
+
+    private final List<DatabaseFault> kinds;
+    private final Deque<Long> beside = new ArrayDeque<>();
+    private final Consumer<DatabaseFault> cause;
+    private final LongSupplier clock;
+    private final DrillListener listener;
+    private final List<Strike> strikes = new ArrayList<>();
+    private @Nullable CompletableFuture<Strike> running;
+    private @Nullable String problem;
+    private int alone;
+    private long databaseQuiet;
+    private long redisQuiet;
+
+    /** @param cause returns when the database accepts writes again */
+    DatabaseStriker(
+            DatabaseDrillSettings settings, Consumer<DatabaseFault> cause, LongSupplier clock, DrillListener listener) {
+        this.cause = cause;
+        this.clock = clock;
+        this.listener = listener;
+        kinds = order(settings.database().faults(), settings.seed());
+        if (!kinds.isEmpty()) {
+            alone = ALONE;
+            DatabaseWorkload luck = new DatabaseWorkload(settings.seed(), -2);
+            List<Schedule.Step> steps = settings.schedule().steps();
+            for (int i = 0; i < steps.size(); i += 2) {
+                // Every second seed takes the other half: the first fault of Redis is always of the same kind.
+                int step = Math.min(i + Math.floorMod(settings.seed(), 2), steps.size() - 1);
+                beside.add(steps.get(step).at().plusMillis(luck.faultMillis()).toNanos());
+            }
+        }
+    }
+
+    /** Six seeds in a row have all orders of three kinds. */
+    static List<DatabaseFault> order(Set<DatabaseFault> faults, long seed) {
+        List<DatabaseFault> order = new ArrayList<>(new TreeSet<>(faults));
+        Collections.rotate(order, Math.floorMod(seed, 6));
+        if (Math.floorMod(seed, 6) >= 3) {
+            Collections.reverse(order);
+        }
+        return order;
+    }
+
+    /** To be called many times a second. */
+    void tick(boolean redisIsDone) {
+        long now = clock.getAsLong();
+        if (!redisIsDone) {
+            redisQuiet = now + RecoveryChecker.ALLOWED;
+        }
+        if (running != null) {
+            databaseQuiet = now + PAUSE;
+            if (running.isDone()) {
+                close();
+            }
+        } else if (problem == null && now >= databaseQuiet) {
+            if (!beside.isEmpty() && now >= beside.element()) {
+                beside.remove();
+                begin(now);
+            } else if (beside.isEmpty() && alone > 0 && now > redisQuiet) {
+                alone--;
+                begin(now);
+            }
+        }
+    }
+
+    private void begin(long now) {
+        DatabaseFault kind = kinds.get(strikes.size() % kinds.size());
+        listener.onFault(now, kind.what());
+        running = CompletableFuture.supplyAsync(
+                () -> {
+                    cause.accept(kind);
+                    return new Strike(kind, now, clock.getAsLong());
+                },
+                task -> new Thread(task, "drill-database-fault").start());
+    }
+
+    /** Whether the last fault is over, and writers have had their time. */
+    boolean isDone() {
+        return problem != null
+                || (running == null && alone == 0 && clock.getAsLong() >= databaseQuiet - RecoveryChecker.ALLOWED);
+    }
+
+    List<Strike> strikes() {
+        return strikes;
+    }
+
+    /** Why a fault could not be done; null if all went well. */
+    @Nullable
+    String problem() {
+        return problem;
+    }
+
+    /** Waits for the fault that is under way, which would else start a server after the end of the drill. */
+    @Override
+    public void close() {
+        if (running != null) {
+            try {
+                strikes.add(running.join());
+            } catch (CompletionException e) {
+                problem = "A fault of the database failed: " + e.getCause();
+            }
+            running = null;
+        }
+    }
+}
