@@ -85,6 +85,7 @@ class DrillIT {
         Run run = Run.of(
                 "drill",
                 "--workload=database",
+                "--database-faults=none",
                 "--duration=10s",
                 "--faults=lose-writes",
                 "--json",

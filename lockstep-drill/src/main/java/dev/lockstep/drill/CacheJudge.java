@@ -159,6 +159,11 @@ final class CacheJudge {
                         + outage.after(outage.backNanos().getOrDefault(name, 0L)) + ", expected "
                         + outage.after(outage.dueNanos()) + " at the latest");
             }
+            long refused = refusedAfter(outage, history, surroundings);
+            // A connection that has lain idle since the fault may still fail, but only once.
+            if (refused > DatabaseWorkload.PROCESSES * DatabaseWorkload.CONNECTIONS) {
+                broken.add(outage.title() + ": " + refused + " transactions failed after writers had to be back");
+            }
         }
         if (!broken.isEmpty()) {
             return new Verdict(Verdict.Kind.INVALID, broken);
@@ -204,6 +209,17 @@ final class CacheJudge {
             unseen.add(unread + " rows could not be read at the end");
         }
         return new Verdict(unseen.isEmpty() ? Verdict.Kind.VALID : Verdict.Kind.UNKNOWN, unseen);
+    }
+
+    private static long refusedAfter(DatabaseOutage outage, CacheHistory history, Surroundings surroundings) {
+        long next = surroundings.outages().stream()
+                .mapToLong(DatabaseOutage::fromNanos)
+                .filter(from -> from > outage.fromNanos())
+                .min()
+                .orElse(surroundings.lengthNanos());
+        return history.failures().stream()
+                .filter(failure -> !failure.isRead() && outage.dueNanos() < failure.at() && failure.at() < next)
+                .count();
     }
 
     private static Throughput throughput(CacheHistory history, List<Finding> findings, long lengthNanos) {

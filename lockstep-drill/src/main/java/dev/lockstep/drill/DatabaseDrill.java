@@ -139,7 +139,7 @@ public final class DatabaseDrill {
                     listener);
             try (striker) {
                 Runnable look = () -> {
-                    striker.tick(faults.isDone());
+                    striker.tick(faults.windows(now()), faults.isDone());
                     look(Math.max(now(), schedule.length().toNanos()) + calmNanos);
                 };
                 servers.strike(faults, schedule.length(), look);

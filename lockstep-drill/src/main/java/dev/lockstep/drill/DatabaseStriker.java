@@ -10,6 +10,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -25,8 +26,11 @@ final class DatabaseStriker implements AutoCloseable {
     /** Longer than writers may take, so that the next fault does not excuse them. */
     private static final long PAUSE = 2 * RecoveryChecker.ALLOWED;
 
+    /** A fault that is due so long after that of Redis with this number has begun. */
+    private record Beside(int fault, long nanos) {}
+
     private final List<DatabaseFault> kinds;
-    private final Deque<Long> beside = new ArrayDeque<>();
+    private final Deque<Beside> beside = new ArrayDeque<>();
     private final Consumer<DatabaseFault> cause;
     private final LongSupplier clock;
     private final DrillListener listener;
@@ -51,7 +55,7 @@ final class DatabaseStriker implements AutoCloseable {
             for (int i = 0; i < steps.size(); i += 2) {
                 // Every second seed takes the other half: the first fault of Redis is always of the same kind.
                 int step = Math.min(i + Math.floorMod(settings.seed(), 2), steps.size() - 1);
-                beside.add(steps.get(step).at().plusMillis(luck.faultMillis()).toNanos());
+                beside.add(new Beside(step, TimeUnit.MILLISECONDS.toNanos(luck.faultMillis())));
             }
         }
     }
@@ -67,7 +71,7 @@ final class DatabaseStriker implements AutoCloseable {
     }
 
     /** To be called many times a second. */
-    void tick(boolean redisIsDone) {
+    void tick(List<FaultWindow> ofRedis, boolean redisIsDone) {
         long now = clock.getAsLong();
         if (!redisIsDone) {
             redisQuiet = now + RecoveryChecker.ALLOWED;
@@ -78,10 +82,14 @@ final class DatabaseStriker implements AutoCloseable {
                 close();
             }
         } else if (problem == null && now >= databaseQuiet) {
-            if (!beside.isEmpty() && now >= beside.element()) {
+            Beside next = beside.peek();
+            if (next != null
+                    && (redisIsDone
+                            || (next.fault() < ofRedis.size()
+                                    && now >= ofRedis.get(next.fault()).fromNanos() + next.nanos()))) {
                 beside.remove();
                 begin(now);
-            } else if (beside.isEmpty() && alone > 0 && now > redisQuiet) {
+            } else if (next == null && alone > 0 && now > redisQuiet) {
                 alone--;
                 begin(now);
             }
@@ -105,8 +113,9 @@ final class DatabaseStriker implements AutoCloseable {
                 || (running == null && alone == 0 && clock.getAsLong() >= databaseQuiet - RecoveryChecker.ALLOWED);
     }
 
+    /** None if one has failed, since that may have held up any writer. */
     List<Strike> strikes() {
-        return strikes;
+        return problem == null ? strikes : List.of();
     }
 
     /** Why a fault could not be done; null if all went well. */

@@ -11,7 +11,7 @@ final class DatabaseWorkload {
     static final int READERS = 4;
     static final int WRITERS = 8;
     static final int CONNECTIONS = 5;
-    static final int READS_PER_SECOND = 50;
+    static final int READS_PER_SECOND = 25;
     static final int TRANSACTIONS_PER_SECOND = 1;
     static final int DELETIONS_PER_SECOND = 4;
 

@@ -1,11 +1,8 @@
 package dev.lockstep.drill;
 
-import static java.nio.charset.StandardCharsets.UTF_8;
-
 import dev.lockstep.localdatabase.DatabasePair;
 import dev.lockstep.readthrough.CachedDatabase;
 import java.io.IOException;
-import java.io.InputStream;
 import java.io.UncheckedIOException;
 import java.net.URLClassLoader;
 import java.nio.file.Path;
@@ -16,7 +13,6 @@ import java.sql.SQLException;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Objects;
 import java.util.ServiceLoader;
 import java.util.Set;
 import java.util.stream.IntStream;
@@ -77,27 +73,24 @@ final class DrillDatabase implements AutoCloseable {
     }
 
     private void createTables(int caches) {
-        ClassLoader release = older == null ? CachedDatabase.class.getClassLoader() : older;
-        String file = "dev/lockstep/readthrough/" + (isMysql() ? "mysql.sql" : "postgresql.sql");
-        try (InputStream migration = Objects.requireNonNull(release.getResourceAsStream(file))) {
-            String script = new String(migration.readAllBytes(), UTF_8).replaceAll("(?m)^--.*$", "");
+        try {
+            Class<?> release = older == null ? CachedDatabase.class : older.its(CachedDatabase.class);
+            String script = Reflection.call(release, "migration", Pool.none(url()))
+                    .toString()
+                    .replaceAll("(?m)^--.*$", "");
             List<String> statements = new ArrayList<>(List.of(script.split(";", -1)));
             statements.removeIf(String::isBlank);
             statements.add(Items.TABLE);
             IntStream.range(0, caches)
                     .forEach(cache -> statements.add(items(cache).insertion()));
             pair.run(statements.toArray(String[]::new));
-        } catch (IOException e) {
-            throw new UncheckedIOException(e);
+        } catch (Exception e) {
+            throw new IllegalStateException("The database does not take its tables: " + e.getMessage(), e);
         }
     }
 
-    private boolean isMysql() {
-        return pair.primary().isMysql();
-    }
-
     Items items(int cache) {
-        return new Items(cache, isMysql());
+        return new Items(cache, pair.primary().isMysql());
     }
 
     /** The release that shares the database with this one, if any. */

@@ -95,6 +95,19 @@ class CacheJudgeTest {
     }
 
     @Test
+    void writersThatAreRefusedAgainAndAgainAreNotBack() {
+        CacheStory story = story();
+        story.failures.addAll(Collections.nCopies(11, new Failure(9 * SECOND, "SQLException: read-only", false)));
+
+        assertThat(judged(story, 1, null, restart(8 * SECOND, 7 * SECOND))
+                        .verdict()
+                        .reasons())
+                .singleElement()
+                .asString()
+                .endsWith("11 transactions failed after writers had to be back");
+    }
+
+    @Test
     void oneOldReadIsEnough() {
         CacheResult result = judged(story().read(1, 100, 101), 0, "not whole");
 

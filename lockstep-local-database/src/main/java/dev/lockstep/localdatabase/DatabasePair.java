@@ -156,10 +156,17 @@ public final class DatabasePair implements AutoCloseable {
         strike.accept(() -> {
             old.handOver(next);
             next.takeOver();
-            old.follow(next);
-            old.lag(LAG);
-            replica = old;
-            primary = next;
+            Runnable turn = () -> {
+                old.follow(next);
+                old.lag(LAG);
+                replica = old;
+                primary = next;
+            };
+            if (old.isMysql()) {
+                turn.run();
+            } else {
+                address.cutDuring(turn); // else new connections would reach the old primary as soon as it is up again
+            }
         });
     }
 

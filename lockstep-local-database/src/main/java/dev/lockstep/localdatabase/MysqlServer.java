@@ -16,6 +16,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /** MariaDB or MySQL, whichever its program is. */
@@ -125,14 +126,19 @@ final class MysqlServer extends LocalDatabase {
 
     @Override
     public void endConnections(String user) {
+        kill(
+                "connection",
+                "select id from information_schema.processlist where id <> connection_id() and user = '" + user + "'");
+    }
+
+    private void kill(String what, String queryOfIds) {
         try (Connection connection = DriverManager.getConnection(url(""));
                 Statement list = connection.createStatement();
                 Statement kill = connection.createStatement();
-                ResultSet ids = list.executeQuery("select id from information_schema.processlist"
-                        + " where id <> connection_id() and user = '" + user + "'")) {
+                ResultSet ids = list.executeQuery(queryOfIds)) {
             while (ids.next()) {
                 try {
-                    kill.execute("kill " + ids.getLong(1));
+                    kill.execute("kill " + what + " " + ids.getLong(1));
                 } catch (SQLException e) {
                     if (e.getErrorCode() != NO_SUCH_CONNECTION) {
                         throw e;
@@ -140,7 +146,7 @@ final class MysqlServer extends LocalDatabase {
                 }
             }
         } catch (SQLException e) {
-            throw home.failure("Cannot end the connections of " + user, e);
+            throw home.failure("Cannot kill a " + what, e);
         }
     }
 
@@ -183,11 +189,20 @@ final class MysqlServer extends LocalDatabase {
 
     @Override
     public void demote() {
-        // In short tries: it waits for running statements, which may wait for a transaction that it holds up itself.
-        String limit = mariaDb ? "set max_statement_time = 0.2" : "set lock_wait_timeout = 1";
-        home.await(
-                "read_only",
-                () -> Sql.rows(url(""), limit, "set global read_only = 1").isEmpty());
+        CompletableFuture<?> readOnly = CompletableFuture.runAsync(
+                () -> run("set global read_only = 1"), task -> new Thread(task, "lockstep-read-only").start());
+        // It waits for running statements, and these may wait for the rows of a transaction that it holds up itself.
+        home.await("read_only", () -> {
+            if (!readOnly.isDone()) {
+                kill(
+                        "query",
+                        "select id from information_schema.processlist where user not in ('root', 'system user')"
+                                + " and info is not null and state not like 'Waiting for%' and "
+                                + (mariaDb ? "time_ms > 200" : "time > 1"));
+            }
+            return readOnly.isDone();
+        });
+        readOnly.join();
     }
 
     @Override
