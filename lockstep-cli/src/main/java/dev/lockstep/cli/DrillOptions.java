@@ -163,6 +163,12 @@ final class DrillOptions {
             order = 16)
     private @Nullable Path olderRelease;
 
+    @Option(
+            names = "--no-controls",
+            description = "With --workload database, leave out the usual ways to evict, which lightens the load.",
+            order = 17)
+    private boolean noControls;
+
     /** What is to be drilled. Throws an IllegalArgumentException for anything unknown. */
     Workload workload() {
         return Arrays.stream(Workload.values())
@@ -198,7 +204,8 @@ final class DrillOptions {
                 file("--database-bin", databaseBin),
                 file("--database-driver", databaseDriver),
                 file("--pgpool-bin", pgpoolBin),
-                file("--older-release", olderRelease));
+                file("--older-release", olderRelease),
+                !noControls);
     }
 
     private static @Nullable Path file(String option, @Nullable Path file) {
@@ -215,6 +222,7 @@ final class DrillOptions {
         refuse("--database-driver", databaseDriver, instead);
         refuse("--pgpool-bin", pgpoolBin, instead);
         refuse("--older-release", olderRelease, instead);
+        refuse("--no-controls", noControls ? true : null, instead);
     }
 
     private DrillSettings.Topology servers() {

@@ -4,6 +4,7 @@ import com.zaxxer.hikari.HikariDataSource;
 import dev.lockstep.drill.CacheHistory.AtRest;
 import dev.lockstep.drill.CacheHistory.Failure;
 import dev.lockstep.drill.CacheHistory.Sample;
+import java.sql.BatchUpdateException;
 import java.sql.Connection;
 import java.sql.DriverManager;
 import java.sql.SQLException;
@@ -111,7 +112,7 @@ final class CacheCrowd implements AutoCloseable {
             connection.setAutoCommit(false);
             for (int i = 0; i < WARM_UP; i++) {
                 process.get(Items.SPARE);
-                items.change(connection, Items.SPARE, 0);
+                items.change(connection, spare.rows(), 0);
                 process.beforeCommit(connection, spare);
                 connection.commit();
                 process.afterCommit(spare);
@@ -142,6 +143,9 @@ final class CacheCrowd implements AutoCloseable {
 
     /** What went wrong, in a few words. */
     static String reason(Exception failure) {
+        if (failure instanceof BatchUpdateException && failure.getCause() instanceof SQLException cause) {
+            return reason(cause); // without the values of the statement
+        }
         String message =
                 String.valueOf(failure.getMessage()).lines().findFirst().orElse("");
         return failure.getClass().getSimpleName() + ": "

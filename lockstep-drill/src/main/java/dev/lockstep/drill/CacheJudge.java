@@ -23,6 +23,9 @@ final class CacheJudge {
     /** A cache that answers less than this of all reads keeps its promise by doing nothing. */
     private static final double LEAST_HITS = 0.2;
 
+    /** What the readers ask for in the shortest fault, a tenth of a second. */
+    private static final int READS_PER_FAULT = 20;
+
     /** Of fewer reads no share is told. */
     private static final int FEWEST_READS = 100;
 
@@ -179,9 +182,9 @@ final class CacheJudge {
             long within = history.reads().stream()
                     .filter(read -> read.invoked() < fault.settledNanos() && read.returned() > fault.fromNanos())
                     .count();
-            if (within < Judge.CALLS_PER_FAULT) {
-                unseen.add("Only " + within + " reads fell into the fault \"" + fault.text() + "\"; "
-                        + Judge.CALLS_PER_FAULT + " are needed");
+            if (within < READS_PER_FAULT) {
+                unseen.add("Only " + within + " reads fell into the fault \"" + fault.text() + "\"; " + READS_PER_FAULT
+                        + " are needed");
             }
         }
         for (DatabaseOutage outage : surroundings.outages()) {

@@ -10,7 +10,6 @@ import dev.lockstep.drill.RecoveryChecker.Span;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
@@ -98,10 +97,7 @@ final class CacheWriter implements CacheCrowd.Member {
     /** Whether it was committed. */
     private boolean transact(Connection own, Transaction plan) throws Exception {
         long writer = tally.transactions().incrementAndGet();
-        Map<Integer, Version> made = new LinkedHashMap<>();
-        for (int row : plan.changed().rows()) {
-            made.put(row, items.change(own, row, writer));
-        }
+        Map<Integer, Version> made = items.change(own, plan.changed().rows(), writer);
         TimeUnit.MILLISECONDS.sleep(plan.workMillis());
         long from = clock.getAsLong();
         host.caching().beforeCommit(own, plan.changed());

@@ -40,7 +40,11 @@ public final class DatabaseDrill {
     private DrillListener listener = new DrillListener() {};
 
     public DatabaseDrill(DatabaseDrillSettings settings) {
-        this(settings, CachedSubject.all());
+        this(
+                settings,
+                CachedSubject.all().stream()
+                        .filter(subject -> settings.database().controls() || !subject.isControl())
+                        .toList());
     }
 
     DatabaseDrill(DatabaseDrillSettings settings, List<CachedSubject> subjects) {

@@ -5,7 +5,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which database a drill of caches starts, what happens to it, and which releases share it.
+ * Which database a drill of caches starts, what happens to it, and which caches share it.
  *
  * @param faults may be empty
  * @param databaseBin the server of MariaDB or MySQL; null for the PostgreSQL that comes along
@@ -13,16 +13,19 @@ import org.jspecify.annotations.Nullable;
  * @param pgpoolBin Pgpool-II, to stand in front of PostgreSQL; null for none
  * @param olderRelease the {@code lockstep.jar} of an older release, which then makes the tables and runs one of the two processes of
  *     each of Lockstep's caches; null for none
+ * @param controls whether the usual ways to evict run beside Lockstep's caches
  */
 public record DatabaseSetup(
         Set<DatabaseFault> faults,
         @Nullable Path databaseBin,
         @Nullable Path driver,
         @Nullable Path pgpoolBin,
-        @Nullable Path olderRelease) {
+        @Nullable Path olderRelease,
+        boolean controls) {
 
     /** PostgreSQL with all faults. */
-    public static final DatabaseSetup USUAL = new DatabaseSetup(Set.of(DatabaseFault.values()), null, null, null, null);
+    public static final DatabaseSetup USUAL =
+            new DatabaseSetup(Set.of(DatabaseFault.values()), null, null, null, null, true);
 
     public DatabaseSetup {
         DrillSettings.require(
@@ -36,7 +39,7 @@ public record DatabaseSetup(
 
     /** The same with other faults. */
     public DatabaseSetup withFaults(Set<DatabaseFault> others) {
-        return new DatabaseSetup(others, databaseBin, driver, pgpoolBin, olderRelease);
+        return new DatabaseSetup(others, databaseBin, driver, pgpoolBin, olderRelease, controls);
     }
 
     /** Its part of a command line. */
@@ -45,7 +48,8 @@ public record DatabaseSetup(
                 + option("--database-bin", databaseBin)
                 + option("--database-driver", driver)
                 + option("--pgpool-bin", pgpoolBin)
-                + option("--older-release", olderRelease);
+                + option("--older-release", olderRelease)
+                + (controls ? "" : " --no-controls");
     }
 
     private static String option(String name, @Nullable Object value) {

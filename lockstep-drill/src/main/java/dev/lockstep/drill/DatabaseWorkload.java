@@ -9,7 +9,7 @@ import java.util.TreeSet;
 final class DatabaseWorkload {
     static final int PROCESSES = 2;
     static final int READERS = 4;
-    static final int WRITERS = 8;
+    static final int WRITERS = 6;
     static final int CONNECTIONS = 5;
     static final int READS_PER_SECOND = 25;
     static final int TRANSACTIONS_PER_SECOND = 1;

@@ -67,21 +67,20 @@ record Items(int cache, boolean isMysql) {
         return all;
     }
 
-    /** Makes the next version of a row, which nobody else sees until the commit. Waits for others who change it. */
-    Version change(Connection transaction, int row, long writer) throws SQLException {
+    /** Makes the next versions of rows, which nobody else sees until the commit. Locks them in the given order. */
+    Map<Integer, Version> change(Connection transaction, List<Integer> rows, long writer) throws SQLException {
         try (PreparedStatement update = transaction.prepareStatement(
-                "update item set number = number + 1, writer = ? where cache = ? and id = ?"
-                        + (isMysql ? "" : " returning number"))) {
-            update.setLong(1, writer);
-            update.setInt(2, cache);
-            update.setInt(3, row);
-            if (isMysql) {
-                update.executeUpdate();
-                return load(transaction, row).version();
+                "update item set number = number + 1, writer = ? where cache = ? and id = ?")) {
+            for (int row : rows) {
+                update.setLong(1, writer);
+                update.setInt(2, cache);
+                update.setInt(3, row);
+                update.addBatch();
             }
-            ResultSet changed = update.executeQuery();
-            changed.next();
-            return new Version(changed.getLong(1), writer);
+            update.executeBatch();
         }
+        Map<Integer, Version> made = all(transaction);
+        made.keySet().retainAll(rows);
+        return made;
     }
 }
