@@ -1,0 +1,58 @@
+package dev.lockstep.drill;
+
+import java.nio.file.Path;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Which database a drill of caches starts, what happens to it, and which caches share it.
+ *
+ * @param faults may be empty
+ * @param databaseBin the server of MariaDB or MySQL; null for the PostgreSQL that comes along
+ * @param driver the jar of its JDBC driver; null if that is on the class path
+ * @param pgpoolBin Pgpool-II, to stand in front of PostgreSQL; null for none
+ * @param olderRelease the {@code lockstep.jar} of an older release, which then makes the tables and runs one of the two processes of
+ *     each of Lockstep's caches; null for none
+ * @param controls whether the usual ways to evict run beside Lockstep's caches
+ */
+public record DatabaseSetup(
+        Set<DatabaseFault> faults,
+        @Nullable Path databaseBin,
+        @Nullable Path driver,
+        @Nullable Path pgpoolBin,
+        @Nullable Path olderRelease,
+        boolean controls) {
+
+    /** PostgreSQL with all faults. */
+    public static final DatabaseSetup USUAL =
+            new DatabaseSetup(Set.of(DatabaseFault.values()), null, null, null, null, true);
+
+    public DatabaseSetup {
+        DrillSettings.require(
+                databaseBin == null || pgpoolBin == null,
+                "Pgpool-II needs PostgreSQL; leave out --database-bin or --pgpool-bin");
+        DrillSettings.require(
+                driver == null || databaseBin != null,
+                "the driver of PostgreSQL comes along; leave out --database-driver, or add --database-bin");
+        faults = Set.copyOf(faults);
+    }
+
+    /** The same with other faults. */
+    public DatabaseSetup withFaults(Set<DatabaseFault> others) {
+        return new DatabaseSetup(others, databaseBin, driver, pgpoolBin, olderRelease, controls);
+    }
+
+    /** Its part of a command line. */
+    String options() {
+        return option("--database-faults", faults.equals(USUAL.faults) ? null : DatabaseFault.text(faults))
+                + option("--database-bin", databaseBin)
+                + option("--database-driver", driver)
+                + option("--pgpool-bin", pgpoolBin)
+                + option("--older-release", olderRelease)
+                + (controls ? "" : " --no-controls");
+    }
+
+    private static String option(String name, @Nullable Object value) {
+        return value == null ? "" : " " + name + " " + value;
+    }
+}
