@@ -13,6 +13,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Keys that are changed all the time, and values that take long to load. */
+@Tag("long")
 class ReadCostsIT {
 
     @AutoClose
@@ -50,7 +51,6 @@ class ReadCostsIT {
     }
 
     @Test
-    @Tag("long")
     void aLoadOutlastsItsFirstClaimAndServesThoseThatWait() throws Exception {
         var reports = slow("reports", 6_000, Pod.NUMBERS);
         CompletableFuture<Integer> first = CompletableFuture.supplyAsync(() -> reports.get(1));

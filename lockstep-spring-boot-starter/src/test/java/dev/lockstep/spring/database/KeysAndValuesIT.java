@@ -14,6 +14,7 @@ import java.util.Date;
 import java.util.LinkedHashSet;
 import java.util.List;
 import javax.tools.ToolProvider;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
@@ -27,6 +28,7 @@ import org.springframework.data.redis.cache.RedisCacheConfiguration;
 
 /** Keys that their text does not tell apart, and values whose class has changed. */
 @Execution(ExecutionMode.SAME_THREAD)
+@Tag("long")
 class KeysAndValuesIT {
 
     record Name(String first, String last) {}
