@@ -61,7 +61,7 @@ final class Locks {
         String onlyReads = database.onlyReads();
         String where = "select " + onlyReads + ", " + database.server();
         hold = switch (database) {
-            case POSTGRESQL -> where;
+            case POSTGRESQL -> "select " + onlyReads;
             // Without the hint they scan the table, and lock all of it, once they think that cheaper.
             case MYSQL, MARIADB ->
                 where + " from " + table + " force index (primary) where id in (:ids) lock in share mode";
@@ -95,10 +95,10 @@ final class Locks {
 
     /** For a writer: holds these locks, at least one, until the transaction of this connection has ended. One round trip. */
     Held hold(Connection transaction, BitSet locks) throws SQLException {
-        return hold(transaction, locks, "null");
+        return hold(transaction, locks, database.server() + ", null");
     }
 
-    /** @param question an expression in SQL that PostgreSQL evaluates after it has taken the locks; the others ignore it */
+    /** @param question the end of a select that PostgreSQL runs after it has taken the locks: the server, and the answer. Others ignore it */
     Held hold(Connection transaction, BitSet locks, String question) throws SQLException {
         Snapshots.mustBeInTransaction(transaction);
         try {
@@ -142,8 +142,11 @@ final class Locks {
     }
 
     private static Held held(ResultSet row) throws SQLException {
-        row.next();
-        return new Held(primary(row), row.getBoolean(3), row.getString(4));
+        if (!row.next()) {
+            return new Held("", false, null); // the gate has no row, which its next reader explains
+        }
+        mustAcceptWrites(row);
+        return new Held(row.getString(3), row.getBoolean(2), row.getString(4));
     }
 
     private Held holdRows(Connection transaction, BitSet locks) throws SQLException {
@@ -152,7 +155,8 @@ final class Locks {
             String server = "";
             int missing = locks.cardinality();
             for (; rows.next(); missing--) {
-                server = primary(rows);
+                mustAcceptWrites(rows);
+                server = rows.getString(2);
             }
             if (missing > 0) {
                 throw incomplete(missing + " of the " + locks.cardinality() + " rows asked for");
@@ -161,11 +165,10 @@ final class Locks {
         }
     }
 
-    private static String primary(ResultSet row) throws SQLException {
+    private static void mustAcceptWrites(ResultSet row) throws SQLException {
         if (row.getBoolean(1)) {
             throw Refusals.replica();
         }
-        return row.getString(2);
     }
 
     private static String ids(BitSet locks) {

@@ -30,10 +30,9 @@ final class Origins {
     /** Prepares a connection that a cache has taken for its loader; see {@link Primary#lead}. */
     Primary.Route lead(Connection load, Agreement agreement, boolean hurried) throws SQLException {
         if (agreement == Agreement.NEVER_OLDER) {
-            Connection physical = load.unwrap(Connection.class);
-            if (!checked.containsKey(physical)) {
+            if (!hurried && !checked.containsKey(load.unwrap(Connection.class))) {
                 Snapshots.mustBeNewest(load);
-                checked.put(physical, true);
+                checked.put(load.unwrap(Connection.class), true);
             }
             return primary(load).lead(load, hurried);
         }

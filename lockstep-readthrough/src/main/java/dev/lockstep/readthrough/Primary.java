@@ -4,7 +4,6 @@ import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.SQLException;
-import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -50,8 +49,6 @@ final class Primary {
     private final Warnings warnings = new Warnings();
     private final Set<String> former = ConcurrentHashMap.newKeySet();
     private final AtomicInteger discarded = new AtomicInteger();
-    /** The primary to which a physical connection led when it was last asked. */
-    private final Map<Connection, String> ledTo = Sql.byConnection();
 
     private volatile String server = "";
     private volatile boolean split;
@@ -102,22 +99,20 @@ final class Primary {
     /**
      * Prepares a connection in autocommit for a load. May begin a transaction on it.
      *
-     * @param hurried whether the connection's last answer will do while the primary is the same; never for a load that is kept
+     * @param hurried whether to ask only after a sign of replicas; never for a load that is kept
      */
     Route lead(Connection load, boolean hurried) throws SQLException {
-        Connection physical = load.unwrap(Connection.class);
         if (!loadsProbed) {
             probe(load);
             loadsProbed = true;
         }
         Answer first = null;
         if (!split) {
-            if (hurried && server.equals(ledTo.get(physical))) {
+            if (hurried && answersAll()) {
                 return Route.PRIMARY;
             }
             first = ask(load, asRead);
             if (isPrimary(first)) {
-                ledTo.put(physical, first.server);
                 return Route.PRIMARY;
             }
         }

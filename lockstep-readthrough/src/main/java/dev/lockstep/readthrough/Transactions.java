@@ -16,6 +16,13 @@ import org.jspecify.annotations.Nullable;
  */
 final class Transactions {
 
+    /**
+     * What the first writer on a physical connection has found. Asking again would add a tenth to each write.
+     *
+     * @param mayRead whether it may read the gate: a refusal by PostgreSQL would end the writer's transaction
+     */
+    private record Known(String server, boolean mayRead) {}
+
     private final DatabaseGate gate;
     private final Database database;
     private final LongSupplier clock;
@@ -25,8 +32,7 @@ final class Transactions {
     private final String newestState;
 
     private final String hasRights;
-    /** Whether a physical connection may read the gate. A refusal by PostgreSQL would end the writer's transaction. */
-    private final Map<Connection, Boolean> mayRead = Sql.byConnection();
+    private final Map<Connection, Known> connections = Sql.byConnection();
 
     private volatile boolean readsWithLocks;
 
@@ -36,9 +42,11 @@ final class Transactions {
         database = gate.database();
         budget = new LockBudget(gate::free);
         readsWithLocks = database == Database.POSTGRESQL;
-        state = "select state from " + database.table(gate.schema(), "lockstep_gate") + " where id = 1";
-        newestState = "(" + state + " and " + Database.READ_COMMITTED + ")";
-        hasRights = "(select 1 from pg_class c, pg_namespace n where n.oid = relnamespace and relname = 'lockstep_gate'"
+        String from = " from " + database.table(gate.schema(), "lockstep_gate") + " where id = 1";
+        state = "select state" + from;
+        newestState = "'', case when " + Database.READ_COMMITTED + " then state end" + from;
+        hasRights = database.server()
+                + ", (select 1 from pg_class c, pg_namespace n where n.oid = relnamespace and relname = 'lockstep_gate'"
                 + " and nspname = '" + gate.schema().replace("'", "''") + "'"
                 + " and has_table_privilege(c.oid, 'select') and has_schema_privilege(n.oid, 'usage'))";
     }
@@ -63,27 +71,33 @@ final class Transactions {
         gate.mustBeOpen();
         BitSet locks = budget.choose(Sql.borrowed(transaction), changed);
         Connection physical = Sql.physical(transaction);
-        Boolean reads = readsWithLocks ? mayRead.get(physical) : (Boolean) false;
+        Known known = connections.get(physical);
+        boolean first = readsWithLocks
+                && (known == null || !known.server.equals(gate.primary().server()));
+        boolean reads = readsWithLocks && !first && known != null && known.mayRead;
         long asked = clock.getAsLong();
         Locks.Held held;
         try {
-            held = gate.locks().hold(transaction, locks, reads == null ? hasRights : reads ? newestState : "null");
+            held = first || reads
+                    ? gate.locks().hold(transaction, locks, first ? hasRights : newestState)
+                    : gate.locks().hold(transaction, locks);
         } catch (DatabaseException e) {
             if (e.reason() == Reason.RIGHT_MISSING) {
                 readsWithLocks = false; // this application changes the roles of its connections
             }
             throw e;
         }
-        gate.mustBeAt(held.server());
+        if (!reads) {
+            gate.mustBeAt(held.server());
+        }
         if (held.hasWrittenNothing()) {
             unwritten.run();
         }
         String answer = held.answer();
-        if (reads == null) {
-            mayRead.put(physical, answer != null);
-            return null;
+        if (first) {
+            connections.put(physical, new Known(held.server(), answer != null));
         }
-        return answer == null ? null : gate.heard(answer, asked);
+        return reads && answer != null ? gate.heard(answer, asked) : null;
     }
 
     /** What the gate says now: by the cache's own connection, or by the writer's while that one is missing. */
@@ -92,7 +106,8 @@ final class Transactions {
             return gate.fresh();
         } catch (SQLException lost) {
             gate.mustBeOpen();
-            if (!mayRead.getOrDefault(Sql.physical(transaction), true)) {
+            Known known = connections.get(Sql.physical(transaction));
+            if (known != null && !known.mayRead) {
                 throw lost;
             }
             long asked = clock.getAsLong();
