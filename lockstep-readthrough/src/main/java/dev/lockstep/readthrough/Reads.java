@@ -77,6 +77,8 @@ final class Reads<K, V> {
         boolean missed;
 
         long loadBegan;
+        /** Whether it waits beyond its patience, for a load of this process. */
+        boolean overtime;
 
         Read(K key, KeyText text) {
             this.key = key;
@@ -223,18 +225,20 @@ final class Reads<K, V> {
                 missed = true;
                 waits.increment();
             }
+            CompletableFuture<Void> other = claims.endOf(cell.key());
             long left = until - now;
             if (left <= 0) {
-                // A load of its own could only begin after the one that is under way here, and by then the value may be
-                // in Redis.
-                if (!byLoader || Thread.currentThread().isInterrupted() || !loads.isBusy(key, began)) {
+                // A load of its own could only begin after the one under way here: it waits for that, and looks once
+                // more.
+                boolean before = overtime;
+                overtime = byLoader && (loads.isBusy(key, began) || (before && other != null));
+                if (!(overtime || before) || Thread.currentThread().isInterrupted()) {
                     costs.waitedInVain();
                     reading = reading.told(Seen.NOTHING, Seen.NOTHING);
                     return;
                 }
                 left = LONGEST_PAUSE;
             }
-            CompletableFuture<Void> other = claims.endOf(cell.key());
             try {
                 if (other == null) {
                     TimeUnit.NANOSECONDS.sleep(Math.min(pause, left));

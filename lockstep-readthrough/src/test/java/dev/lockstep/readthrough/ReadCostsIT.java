@@ -26,7 +26,7 @@ class ReadCostsIT {
                 .cache(
                         name,
                         (connection, id) -> {
-                            Thread.sleep(millis);
+                            Thread.sleep(id * millis);
                             return id;
                         },
                         spec);
@@ -53,12 +53,14 @@ class ReadCostsIT {
     @Test
     void aLoadOutlastsItsFirstClaimAndServesThoseThatWait() throws Exception {
         var reports = slow("reports", 6_000, Pod.NUMBERS);
+        Pod.awaitHit(reports, 0, 0);
+        long loads = reports.stats().loads();
         CompletableFuture<Integer> first = CompletableFuture.supplyAsync(() -> reports.get(1));
-        await().until(() -> reports.stats().loads() == 1);
+        await().until(() -> reports.stats().loads() > loads);
 
         assertThat(reports.get(1)).isEqualTo(first.get());
 
-        assertThat(reports.stats().hits()).isEqualTo(1);
+        assertThat(reports.stats().loads()).isEqualTo(loads + 1);
     }
 
     @Test
