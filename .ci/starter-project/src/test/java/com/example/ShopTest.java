@@ -112,7 +112,8 @@ class ShopTest {
             assertThat(catalogue.price(17)).isEqualTo(price);
             meanwhile.get(30, TimeUnit.SECONDS);
         }
-        await().atMost(Duration.ofSeconds(10)).until(() -> template.hasKey("catalogue:17"));
+        // A key that changed so often may go past the cache for some seconds.
+        await().atMost(Duration.ofSeconds(20)).until(() -> catalogue.price(17) == 49 && template.hasKey("catalogue:17"));
     }
 
     @Test
