@@ -11,8 +11,10 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Isolated;
 
 /** Keys that are changed all the time, and values that take long to load. */
+@Isolated("its writer must get enough of a processor to keep a key busy")
 @Tag("long")
 class ReadCostsIT {
 
