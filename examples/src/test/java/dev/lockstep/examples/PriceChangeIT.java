@@ -24,10 +24,12 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.atomic.AtomicBoolean;
 import javax.sql.DataSource;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.RegisterExtension;
 
 /** Runs the program that the README quotes, while somebody reads in another process, as it were. */
+@Tag("long")
 class PriceChangeIT {
 
     private static final Duration PATIENCE = Duration.ofSeconds(30);

@@ -19,6 +19,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** What is seen before a copy, and that seeing it changes nothing. */
+@Tag("long")
 class PreflightIT {
 
     /** Without these nothing is told at all, or a server of another release needs them. */
@@ -85,7 +86,6 @@ class PreflightIT {
     }
 
     /** With the rights that the document names everything works, and without any of them the look before says so. */
-    @Tag("long")
     @Test
     void theRightsThatTheDocumentNamesAreNeededAndEnough() throws Exception {
         List<String> rules = Files.readString(Path.of("..", "docs", "sync.md"))

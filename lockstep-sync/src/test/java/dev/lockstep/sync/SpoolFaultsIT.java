@@ -34,6 +34,7 @@ import org.junit.jupiter.api.io.TempDir;
  * What is said when there is no room for what arrives, or what lies there is damaged, and that the copy stays exact. All of it
  * with {@code -Dlockstep.sync.faults=all}.
  */
+@Tag("long")
 class SpoolFaultsIT {
 
     private static final Duration BOUND = Duration.ofSeconds(90);
@@ -95,7 +96,6 @@ class SpoolFaultsIT {
         }
     }
 
-    @Tag("long")
     @Test
     void aSpoolThatIsFullIsWaitedFor() throws InterruptedException {
         try (Sync sync = start(2 << 20)) {

@@ -7,6 +7,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -14,6 +15,7 @@ import org.springframework.context.ConfigurableApplicationContext;
 
 /** Processes of an old and a new release beside one another, on the way from Spring's own cache to one that is never older. */
 @Execution(ExecutionMode.SAME_THREAD)
+@Tag("long")
 class RolloutIT {
 
     private static final String BEFORE = "lockstep.cache.other.database=never-older";
