@@ -30,9 +30,8 @@ final class Origins {
     /** Prepares a connection that a cache has taken for its loader; see {@link Primary#lead}. */
     Primary.Route lead(Connection load, Agreement agreement, boolean hurried) throws SQLException {
         if (agreement == Agreement.NEVER_OLDER) {
-            if (!hurried && !checked.containsKey(load.unwrap(Connection.class))) {
-                Snapshots.mustBeNewest(load);
-                checked.put(load.unwrap(Connection.class), true);
+            if (!hurried) {
+                checkIsolationOnce(load);
             }
             return primary(load).lead(load, hurried);
         }
@@ -41,6 +40,14 @@ final class Origins {
         } catch (DatabaseException e) {
             unknown = true; // a cache that is soon equal works beside any database, also one that cannot be asked
             return Primary.Route.PRIMARY;
+        }
+    }
+
+    private void checkIsolationOnce(Connection load) throws SQLException {
+        Connection physical = load.unwrap(Connection.class);
+        if (!checked.containsKey(physical)) {
+            Snapshots.mustBeNewest(load);
+            checked.put(physical, true);
         }
     }
 

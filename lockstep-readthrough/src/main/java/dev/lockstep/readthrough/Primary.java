@@ -89,8 +89,12 @@ final class Primary {
     boolean probe(Connection connection) throws SQLException {
         String expected = askAsWriter(connection).server;
         for (int i = 0; i < PROBES && !split; i++) {
-            if (!ask(connection, asRead).server.equals(expected)) {
-                split = true;
+            String reads = ask(connection, asRead).server;
+            if (!reads.equals(expected)) {
+                expected = askAsWriter(connection).server; // a pooler may have moved the connection to a new primary
+                if (!reads.equals(expected)) {
+                    split = true;
+                }
             }
         }
         return split;

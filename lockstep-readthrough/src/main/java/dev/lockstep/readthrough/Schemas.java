@@ -52,8 +52,8 @@ final class Schemas implements Gate {
         list = Cell.of("lockstep:cache:" + cells + ":schemas");
     }
 
-    /** For a writer: lists this schema, and says in how many nanoseconds all readers know it. */
-    long announce() {
+    @Override
+    public long announce() {
         Known now = current();
         return now.others == null || now.others.isEmpty()
                 ? 0

@@ -38,9 +38,7 @@ final class Writer {
 
     /** Returns when all readers of this cache know where its writers take their locks. */
     void announce() throws InterruptedException {
-        if (parts.gate() instanceof Schemas schemas) {
-            sleep(schemas.announce());
-        }
+        sleep(parts.gate().announce());
     }
 
     /**
