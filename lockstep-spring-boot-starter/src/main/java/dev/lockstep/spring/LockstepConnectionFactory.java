@@ -12,6 +12,7 @@ import io.lettuce.core.codec.RedisCodec;
 import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
@@ -106,7 +107,7 @@ public class LockstepConnectionFactory extends LettuceConnectionFactory {
      */
     public @Nullable Session session() {
         RequestSession request = RequestSession.current();
-        return request != null && request.isOf(this) ? request.session() : null;
+        return request == null ? null : request.session(this);
     }
 
     /**
@@ -131,7 +132,7 @@ public class LockstepConnectionFactory extends LettuceConnectionFactory {
     }
 
     private Connections connections(@Nullable RequestSession request) {
-        return request != null && request.isOf(this) ? request.connections() : shared;
+        return request == null ? shared : Objects.requireNonNullElse(request.connections(this), shared);
     }
 
     /** For the calls of one session; {@code fresh} says whether replicas may answer. */

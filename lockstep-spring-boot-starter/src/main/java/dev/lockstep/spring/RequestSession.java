@@ -71,8 +71,14 @@ final class RequestSession {
         CURRENT.remove();
     }
 
-    boolean isOf(LockstepConnectionFactory other) {
-        return factory == other;
+    @Nullable
+    Session session(LockstepConnectionFactory of) {
+        return factory == of ? session() : null;
+    }
+
+    @Nullable
+    Connections connections(LockstepConnectionFactory of) {
+        return factory == of ? connections() : null;
     }
 
     synchronized Session session() {
