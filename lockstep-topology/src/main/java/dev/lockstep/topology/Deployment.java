@@ -26,7 +26,7 @@ public final class Deployment {
 
     /** What kind of deployment the seeds belong to. */
     public enum Mode {
-        /** One data node and the replicas that follow it; the seed is its primary. */
+        /** One data node and the replicas that follow it; one of the seeds is the primary. */
         STANDALONE,
         /** One primary name of a group of sentinels; the seeds are sentinels. */
         SENTINEL,
@@ -476,10 +476,6 @@ public final class Deployment {
                 throw new IllegalArgumentException(
                         "A primary name, credentials or TLS of sentinels are given, but the mode is " + mode
                                 + "; sentinels are addressed with redis-sentinel://");
-            }
-            if (mode == Mode.STANDALONE && seeds.size() > 1) {
-                throw new IllegalArgumentException("redis:// takes one server, but " + seeds.size()
-                        + " are given; use redis-sentinel:// for sentinels or redis-cluster:// for a cluster");
             }
             if (mode == Mode.CLUSTER && database != 0) {
                 throw new IllegalArgumentException("A cluster has only database 0, but " + database + " is given");

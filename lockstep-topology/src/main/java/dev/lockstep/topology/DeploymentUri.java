@@ -77,7 +77,12 @@ record DeploymentUri(String uri) {
         }
 
         Deployment.Builder builder = Deployment.builder(mode);
-        builder.seeds(hosts(authority.substring(at + 1), mode == Deployment.Mode.SENTINEL ? 26379 : 6379));
+        List<NodeAddress> seeds = hosts(authority.substring(at + 1), mode == Deployment.Mode.SENTINEL ? 26379 : 6379);
+        if (mode == Deployment.Mode.STANDALONE && seeds.size() > 1) {
+            throw new IllegalArgumentException("redis:// takes one server, but " + seeds.size()
+                    + " are given; use redis-sentinel:// for sentinels or redis-cluster:// for a cluster");
+        }
+        builder.seeds(seeds);
         Map<String, String> options = options(query);
         credentials(builder, at < 0 ? null : authority.substring(0, at), options, environment);
         sentinelCredentials(builder, mode, options, environment);

@@ -27,7 +27,8 @@ record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, List<Node
             return !nodes.isEmpty() && nodes.stream().allMatch(node -> isLasting(node.problem()));
         }
         if (deployment.mode() != Deployment.Mode.SENTINEL) {
-            return nodes.stream().anyMatch(node -> isSeed(node) && (isLasting(node.problem()) || saysReplica(node)));
+            List<NodeProbe> seeds = nodes.stream().filter(this::isSeed).toList();
+            return !seeds.isEmpty() && seeds.stream().allMatch(node -> isLasting(node.problem()) || saysReplica(node));
         }
         if (sentinels.stream().allMatch(sentinel -> isLasting(sentinel.problem()))) {
             return true;

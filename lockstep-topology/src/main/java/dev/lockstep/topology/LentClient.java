@@ -17,6 +17,8 @@ import org.jspecify.annotations.Nullable;
  */
 public class LentClient extends RedisClient {
 
+    private static final long CLOSING_MILLIS = 2000;
+
     private final ClientResources given;
 
     /** @param passOn makes of the user's recorder the one that is told how long commands took */
@@ -49,12 +51,17 @@ public class LentClient extends RedisClient {
         return (reconnect == null ? own : own.reconnectDelay(reconnect)).build();
     }
 
+    /** Ends soon, and without an exception, also if the user has ended the event loops that were to close the connections. */
     @Override
     public CompletableFuture<Void> shutdownAsync(long quietPeriod, long timeout, TimeUnit unit) {
-        return super.shutdownAsync(quietPeriod, timeout, unit).whenComplete((done, failure) -> {
-            if (getResources() != given) {
-                getResources().shutdown(0, 0, unit);
-            }
-        });
+        return CompletableFuture.completedFuture(null)
+                .thenCompose(begun -> super.shutdownAsync(quietPeriod, timeout, unit))
+                .orTimeout(unit.toMillis(timeout) + CLOSING_MILLIS, TimeUnit.MILLISECONDS)
+                .exceptionally(failure -> null)
+                .thenRun(() -> {
+                    if (getResources() != given) {
+                        getResources().shutdown(0, 0, unit);
+                    }
+                });
     }
 }

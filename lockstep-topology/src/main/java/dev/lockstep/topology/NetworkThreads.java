@@ -50,13 +50,13 @@ public final class NetworkThreads implements AutoCloseable {
         resources
                 .eventExecutorGroup()
                 .shutdownGracefully(0, 1, TimeUnit.SECONDS)
-                .syncUninterruptibly();
+                .awaitUninterruptibly(5, TimeUnit.SECONDS);
     }
 
     /** To be called when all that uses them is closed. */
     @Override
     public void close() {
         endTimers();
-        resources.shutdown(0, 2, TimeUnit.SECONDS).syncUninterruptibly();
+        resources.shutdown(0, 2, TimeUnit.SECONDS).awaitUninterruptibly(5, TimeUnit.SECONDS);
     }
 }

@@ -1,6 +1,7 @@
 package dev.lockstep.topology;
 
 import java.time.Duration;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -115,9 +116,34 @@ final class OneShard implements Shards {
     }
 
     private List<PrimaryWord> words() {
-        return sentinels == null
-                ? List.of(new PrimaryWord(peers.deployment().seeds().get(0), 0))
-                : sentinels.words();
+        return sentinels == null ? List.of(new PrimaryWord(leadingSeed(), 0)) : sentinels.words();
+    }
+
+    /** A former primary that was restarted also answers as a primary, but it has no replicas, and has written less. */
+    private NodeAddress leadingSeed() {
+        List<NodeAddress> seeds = peers.deployment().seeds();
+        if (seeds.size() == 1) {
+            return seeds.get(0);
+        }
+        NodeAddress believed = watch.believed();
+        if (believed != null) {
+            return believed; // a list is no witness: from now on only histories tell of a successor
+        }
+        Comparator<ReplicationInfo> lead = Comparator.<ReplicationInfo>comparingInt(
+                        info -> info.replicas().size())
+                .thenComparingLong(info -> info.position().offset());
+        NodeAddress leading = seeds.get(0);
+        ReplicationInfo best = null;
+        for (NodeAddress seed : seeds) {
+            NodeAddress known = peers.names().known(seed);
+            NodeProbe probe = nodes.get(known);
+            ReplicationInfo info = probe != null && probe.sight().answersAsPrimary() ? probe.info() : null;
+            if (info != null && (best == null || lead.compare(info, best) > 0)) {
+                leading = known;
+                best = info;
+            }
+        }
+        return leading;
     }
 
     private int witnesses() {
@@ -127,10 +153,28 @@ final class OneShard implements Shards {
     private boolean settled(long now) {
         boolean waited = watch.waited(now);
         if (sentinels == null) {
-            return waited || nodes.allTried();
+            return (waited || nodes.allTried()) && (watch.waitedLong(now) || !awaitsSlowSeed());
         }
         boolean enough = sentinels.words().size() >= peers.deployment().minimumSentinels();
         return enough && (waited || (sentinels.allTried() && nodes.allTried()));
+    }
+
+    /** The seed that is slow to answer may be the true primary, unless a replica vouches for another one. */
+    private boolean awaitsSlowSeed() {
+        boolean slow = false;
+        for (NodeAddress seed : peers.deployment().seeds()) {
+            NodeProbe probe = nodes.get(peers.names().known(seed));
+            ReplicationInfo info = probe == null ? null : probe.info();
+            Problem problem = probe == null ? null : probe.problem();
+            if (info != null
+                    && info.role() == Role.PRIMARY
+                    && problem == null
+                    && !info.replicas().isEmpty()) {
+                return false;
+            }
+            slow |= problem == null ? info == null : !problem.lasting();
+        }
+        return slow;
     }
 
     @Override

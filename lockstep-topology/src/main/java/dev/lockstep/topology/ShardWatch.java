@@ -170,6 +170,11 @@ final class ShardWatch {
         return now - startedAt >= peers.connectTimeout();
     }
 
+    /** Whether everybody had the time to connect also from a JVM that has just started. */
+    boolean waitedLong(long now) {
+        return now - startedAt >= PATIENCE_AT_START;
+    }
+
     /** Who was verified last, demoted or not; null before the first. */
     @Nullable
     NodeAddress believed() {
