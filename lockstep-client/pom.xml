@@ -49,6 +49,13 @@
     </dependency>
 
     <dependency>
+      <!-- What Lettuce's ConnectionPoolSupport needs. -->
+      <groupId>org.apache.commons</groupId>
+      <artifactId>commons-pool2</artifactId>
+      <version>2.13.1</version>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
       <groupId>ch.qos.logback</groupId>
       <artifactId>logback-classic</artifactId>
       <scope>test</scope>

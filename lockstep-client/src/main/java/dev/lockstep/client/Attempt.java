@@ -16,7 +16,6 @@ import io.lettuce.core.protocol.CommandType;
 import io.lettuce.core.protocol.ProtocolKeyword;
 import io.lettuce.core.protocol.RedisCommand;
 import io.netty.buffer.ByteBuf;
-import io.netty.handler.codec.DecoderException;
 import java.util.Set;
 import java.util.concurrent.CancellationException;
 import org.jspecify.annotations.Nullable;
@@ -47,6 +46,7 @@ final class Attempt implements RedisCommand<Object, Object, Object> {
     private final @Nullable Recording recording;
     private CommandOutput<Object, Object, Object> output;
     private @Nullable Own own;
+    private @Nullable Throwable unreadable;
     private boolean settled;
     private boolean encoded;
 
@@ -71,6 +71,7 @@ final class Attempt implements RedisCommand<Object, Object, Object> {
 
     Attempt(Call call, NodeLink link) {
         this(call, call.command, link, outputFor(call));
+        call.queuedOn = link;
     }
 
     /** An attempt of the client's own, whose reply or loss {@code own} is told. */
@@ -163,12 +164,13 @@ final class Attempt implements RedisCommand<Object, Object, Object> {
                 } else {
                     recording.replay(target);
                 }
-            } catch (RuntimeException e) {
-                // The codec's failure is its caller's; thrown on, it would cost all others their connection.
-                command.completeExceptionally(new DecoderException(
-                        "The reply to " + command.getType() + " arrived, but its codec cannot decode it", e));
-                return;
+            } catch (Throwable e) {
+                unreadable = e; // thrown on, it would cost all others their connection
             }
+        }
+        if (unreadable != null) {
+            command.completeExceptionally(Recording.unreadable(command.getType(), unreadable));
+            return;
         }
         if (beforeDelivery != null) {
             beforeDelivery.run();
@@ -228,9 +230,18 @@ final class Attempt implements RedisCommand<Object, Object, Object> {
         if (settled) {
             return false;
         }
+        if (call != null && recording == null && isOfOutput(cause)) {
+            unreadable = cause; // Lettuce reads the rest of the reply, and then completes the attempt
+            return false;
+        }
         settled = true;
         link.failed(this);
         return true;
+    }
+
+    /** What the {@link #ONE_STEP} outputs throw at a reply of another type. */
+    private static boolean isOfOutput(Throwable cause) {
+        return cause instanceof UnsupportedOperationException || cause instanceof NumberFormatException;
     }
 
     @Override

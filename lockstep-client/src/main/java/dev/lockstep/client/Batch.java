@@ -16,33 +16,36 @@ import org.jspecify.annotations.Nullable;
 final class Batch {
 
     private final CommandPath path;
+    private final CallQueue queue;
     private final List<Batched<?, ?, ?>> all = new ArrayList<>();
     private final List<Batched<?, ?, ?>> accepted = new ArrayList<>();
     private final List<Request> requests = new ArrayList<>(); // of the accepted ones
     private final AtomicInteger open = new AtomicInteger(1); // and one until all are made
     private final CountDownLatch done = new CountDownLatch(1);
     private final Runnable ended = this::ended;
+    private boolean readsReplicas;
+    private boolean mayOvertake;
 
-    Batch(CommandPath path) {
+    Batch(CommandPath path, CallQueue queue) {
         this.path = path;
+        this.queue = queue;
     }
 
     /** Encodes it at once: nothing is as near to the processor as what was just made. */
     void add(RedisCommand<?, ?, ?> command) {
+        CommandTraits traits = CommandPath.checkShareable(command);
         Batched<?, ?, ?> call = new Batched<>(command, ended);
         open.incrementAndGet();
         all.add(call);
-        RuntimeException refusal = path.refusal(command);
-        if (refusal == null) {
-            try {
-                requests.add(Request.of(command));
-                accepted.add(call);
-                return;
-            } catch (RuntimeException e) {
-                refusal = e;
-            }
+        try {
+            Request request = Request.of(command);
+            requests.add(request);
+            accepted.add(call);
+            mayOvertake |= !traits.isKnown() || traits.blocks(request) || (readsReplicas && !traits.isRead());
+            readsReplicas |= path.isForReplicas(traits);
+        } catch (RefusedException e) {
+            call.completeExceptionally(e);
         }
-        call.completeExceptionally(refusal);
     }
 
     private void ended() {
@@ -53,7 +56,13 @@ final class Batch {
 
     /** Makes all calls, in order, and waits for their ends. What failed has its exception in its place. */
     List<@Nullable Object> run() {
-        path.dispatchAll(accepted, requests);
+        if (mayOvertake) {
+            for (int i = 0; i < accepted.size(); i++) {
+                queue.add(path, accepted.get(i), requests.get(i), true);
+            }
+        } else {
+            path.dispatchAll(accepted, requests);
+        }
         ended();
         try {
             done.await(); // each call ends within its time

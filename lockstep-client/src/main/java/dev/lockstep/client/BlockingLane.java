@@ -88,6 +88,18 @@ final class BlockingLane {
         left.forEach(NodeLink::close);
     }
 
+    /** Closes the connections whose calls have ended, so that these take nothing more. */
+    synchronized void dropEnded() {
+        all.forEach(link -> link.run(() -> dropIfEnded(link)));
+    }
+
+    private void dropIfEnded(NodeLink link) {
+        if (link.hasOnlyEndedCalls()) {
+            shard.primary().distrust(link.identity);
+            link.close();
+        }
+    }
+
     private void send(Call call, NodeLink link) {
         if (call.isDone()) {
             release(link);
@@ -178,10 +190,7 @@ final class BlockingLane {
         public void silent(NodeLink link, long forNanos) {
             // It is meant to wait. But once its caller has been told that time is up, nobody wants what it would still
             // take.
-            if (link.hasOnlyEndedCalls()) {
-                shard.primary().distrust(link.identity);
-                link.close();
-            }
+            dropIfEnded(link);
         }
 
         @Override

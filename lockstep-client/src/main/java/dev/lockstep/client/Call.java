@@ -22,6 +22,10 @@ import org.jspecify.annotations.Nullable;
  */
 final class Call {
 
+    private static final String BLOCKED_LOOP =
+            "Unless this JVM is overloaded, a callback of an asynchronous or reactive call"
+                    + " blocks that thread. Move what blocks to another one, by thenApplyAsync or publishOn(Schedulers.boundedElastic())";
+
     /* UNSENT -> SENT when the event loop is about to write it, SENT -> UNSENT when it is given back, anything -> ENDED once.
      * One variable decides, so that a call which is told "not sent" is never written afterwards. */
     private static final int UNSENT = 0;
@@ -72,6 +76,10 @@ final class Call {
     volatile boolean asking;
     /** How often it was answered by a node that is not responsible. */
     int redirects;
+
+    /** The link whose event loop is to write it. Only for the text of an exception, so a late sight of it does no harm. */
+    @Nullable
+    NodeLink queuedOn;
 
     /** The node that it was last written to; null while it was never written to any. */
     volatile @Nullable NodeAddress sentTo;
@@ -214,6 +222,7 @@ final class Call {
     /** It was not executed where it was sent, or may be repeated: it can be sent again. */
     void takeBack() {
         sentTo = null;
+        queuedOn = null;
         STATE.compareAndSet(this, SENT, UNSENT);
     }
 
@@ -248,7 +257,13 @@ final class Call {
         long limit = unconfirmed == null
                 ? policy.timeoutNanos()
                 : Math.min(policy.timeoutNanos(), policy.durability().timeoutNanos());
-        giveUp("within its timeout of " + text(limit), to == null ? "it was not under way yet" : to.trouble());
+        String when = "within its timeout of " + text(limit);
+        NodeLink link = queuedOn;
+        if (state == UNSENT && link != null && !link.isDead()) {
+            giveUp(when + ". " + BLOCKED_LOOP, "the thread that would send it and bring its answer did not get to it");
+        } else {
+            giveUp(when, to == null ? "its turn did not come" : to.trouble());
+        }
     }
 
     /** Ends the call with the exception that says what is known about it: whether it was sent decides at that very moment. */

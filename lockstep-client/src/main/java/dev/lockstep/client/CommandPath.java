@@ -1,13 +1,11 @@
 package dev.lockstep.client;
 
-import dev.lockstep.client.lettuce.Dispatcher;
-import dev.lockstep.topology.NodeAddress;
 import io.lettuce.core.codec.ByteArrayCodec;
 import io.lettuce.core.codec.RedisCodec;
 import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.protocol.RedisCommand;
-import java.net.InetSocketAddress;
 import java.net.SocketAddress;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -19,61 +17,104 @@ import org.jspecify.annotations.Nullable;
  * finds a copy that is fresh enough; {@link BlockingLane} waits. {@link NodeLink} carries. {@link ShardRoute#answer}
  * remembers what was seen and ends the call. One instance per view.
  */
-final class CommandPath implements Dispatcher {
-
-    private final Routes routes;
-    private final Policy policy;
-    private final Deadlines deadlines;
-    private final boolean safeCodec;
-    private final SocketAddress peer;
-    private final @Nullable SlotPath slots;
-    private final @Nullable LoneCallers callers;
+final class CommandPath {
 
     /**
-     * @param seed the first address of the deployment
+     * What the paths of one Lockstep share.
+     *
+     * @param peer the first address of the deployment, for traces
      * @param callers null unless callers may run event loops
      */
-    CommandPath(
+    record Shared(
             Routes routes,
-            Policy policy,
             Deadlines deadlines,
-            RedisCodec<?, ?> codec,
-            NodeAddress seed,
-            @Nullable LoneCallers callers) {
-        this.routes = routes;
+            KeyTimeouts keyTimeouts,
+            SocketAddress peer,
+            @Nullable LoneCallers callers) {}
+
+    private final Shared shared;
+    private final Routes routes;
+    private final Policy policy;
+    private final boolean safeCodec;
+    private final @Nullable SlotPath slots;
+
+    CommandPath(Shared shared, Policy policy, RedisCodec<?, ?> codec) {
+        this(shared, policy, codec.getClass() == StringCodec.class || codec.getClass() == ByteArrayCodec.class);
+    }
+
+    private CommandPath(Shared shared, Policy policy, boolean safeCodec) {
+        this.shared = shared;
+        this.routes = shared.routes;
         this.policy = policy;
-        this.deadlines = deadlines;
-        this.callers = callers;
-        this.safeCodec = codec.getClass() == StringCodec.class || codec.getClass() == ByteArrayCodec.class;
-        this.peer = InetSocketAddress.createUnresolved(seed.host(), seed.port());
+        this.safeCodec = safeCodec;
         this.slots = routes.sharded() ? new SlotPath(routes, this) : null;
     }
 
-    @Override
-    public @Nullable RuntimeException refusal(RedisCommand<?, ?, ?> command) {
-        String refusal = CommandTraits.of(command).refusal();
-        return refusal == null
-                ? null
-                : new UnsupportedOperationException(command.getType() + " has no place on a shared view: " + refusal);
+    CommandPath with(Policy other) {
+        return new CommandPath(shared, other, safeCodec);
     }
 
-    @Override
-    public SocketAddress peer() {
-        return peer;
+    Policy policy() {
+        return policy;
     }
 
-    @Override
-    public void dispatch(RedisCommand<?, ?, ?> command) {
-        dispatch(command, Request.of(command));
+    SocketAddress peer() {
+        return shared.peer;
     }
 
-    private void dispatch(RedisCommand<?, ?, ?> command, Request request) {
+    boolean isClosed() {
+        return routes.isClosed();
+    }
+
+    void dropEndedBlockingCalls() {
+        routes.all().forEach(shard -> shard.blocking().dropEnded());
+    }
+
+    boolean isForReplicas(CommandTraits traits) {
+        return policy.readsReplicas() && traits.access() == CommandTraits.Access.READ;
+    }
+
+    /** Throws, since a failed future would not keep the caller from sending what was to follow a MULTI or a SELECT. */
+    static CommandTraits checkShareable(RedisCommand<?, ?, ?> command) {
         CommandTraits traits = CommandTraits.of(command);
-        if (slots == null) {
-            submit(call(command, request, traits, -1), null);
-        } else {
-            slots.dispatch(command, request, traits);
+        if (traits.refusal() != null) {
+            throw new UnsupportedOperationException(
+                    command.getType() + " has no place on a shared view: " + traits.refusal());
         }
+        return traits;
+    }
+
+    /** Takes a command over, and tells it of any failure. */
+    void dispatchOrFail(RedisCommand<?, ?, ?> command, Request request, CommandTraits traits) {
+        try {
+            if (slots == null) {
+                submit(call(command, request, traits, -1), null);
+            } else {
+                slots.dispatch(command, request, traits);
+            }
+        } catch (RuntimeException e) {
+            command.completeExceptionally(e);
+        }
+    }
+
+    /** A call that is never sent. It fails the command when its time is up, unless it is released before. */
+    Call hold(RedisCommand<?, ?, ?> command, Request request, CommandTraits traits) {
+        Call call = call(command, request, traits, -1);
+        shared.deadlines.add(call);
+        if (routes.isClosed()) {
+            refuseAsClosed(call);
+        }
+        return call;
+    }
+
+    /** Sends the command of a held call within the time that is left. False if that is about to end: its outcome should be known. */
+    boolean release(Call held, CommandTraits traits, RedisCommand<?, ?, ?> command) {
+        Duration left = Duration.ofNanos(held.deadline - System.nanoTime());
+        if (left.toMillis() <= Deadlines.SWEEP_MILLIS || !held.claim()) {
+            return false;
+        }
+        with(policy.within(left)).dispatchOrFail(command, held.request, traits);
+        return true;
     }
 
     /**
@@ -84,11 +125,7 @@ final class CommandPath implements Dispatcher {
     void dispatchAll(List<? extends RedisCommand<?, ?, ?>> commands, List<Request> requests) {
         if (slots != null) {
             for (int i = 0; i < commands.size(); i++) {
-                try {
-                    dispatch(commands.get(i), requests.get(i));
-                } catch (RuntimeException e) {
-                    commands.get(i).completeExceptionally(e);
-                }
+                dispatchOrFail(commands.get(i), requests.get(i), CommandTraits.of(commands.get(i)));
             }
             return;
         }
@@ -98,7 +135,7 @@ final class CommandPath implements Dispatcher {
             RedisCommand<?, ?, ?> command = commands.get(i);
             calls.add(call(command, requests.get(i), CommandTraits.of(command), -1, now));
         }
-        deadlines.addAll(calls);
+        shared.deadlines.addAll(calls);
         if (routes.isClosed()) {
             calls.forEach(CommandPath::refuseAsClosed);
         } else {
@@ -111,17 +148,17 @@ final class CommandPath implements Dispatcher {
     }
 
     private Call call(RedisCommand<?, ?, ?> command, Request request, CommandTraits traits, int slot, long now) {
-        Call call = new Call(command, request, traits, slot, policy, now);
+        Call call = new Call(command, request, traits, slot, shared.keyTimeouts.limit(policy, command, request), now);
         call.decodesSafely = safeCodec;
-        if (callers != null) {
-            call.isCalledAmong(callers);
+        if (shared.callers != null) {
+            call.isCalledAmong(shared.callers);
         }
         return call;
     }
 
     /** Sends the call to the given shard, or to the one that owns its slot. */
     void submit(Call call, @Nullable ShardRoute shard) {
-        deadlines.add(call);
+        shared.deadlines.add(call);
         if (routes.isClosed()) { // asked only now, since closing ends all calls that were added before
             refuseAsClosed(call);
         } else if (shard == null) {

@@ -38,6 +38,8 @@ record CommandTraits(
         SET,
         /** Executing it twice is not the same as once. */
         WRITE,
+        /** Not listed: a WRITE, unless {@link BlockingCommands} learns that it blocks. */
+        UNKNOWN,
         /** Waits in the server, and blocks every command behind it on its connection. */
         BLOCKING,
         /** Blocks if its arguments say so. */
@@ -45,7 +47,10 @@ record CommandTraits(
         MAYBE_BLOCKING_WRITE
     }
 
-    private static final CommandTraits UNKNOWN = new CommandTraits(Access.WRITE, false, null);
+    static final CommandTraits WRITE = new CommandTraits(Access.WRITE, false, null);
+    static final CommandTraits BLOCKING = new CommandTraits(Access.BLOCKING, false, null);
+
+    private static final CommandTraits UNKNOWN = new CommandTraits(Access.UNKNOWN, false, null);
     private static final Map<String, CommandTraits> BY_NAME = new HashMap<>();
     private static final Map<CommandType, CommandTraits> BY_TYPE = new EnumMap<>(CommandType.class);
 
@@ -82,7 +87,13 @@ record CommandTraits(
                         + " HSETEX LPUSH LPUSHX RPUSH RPUSHX LPOP RPOP LREM LSET LTRIM LINSERT SADD SREM SPOP ZADD ZREM ZINCRBY"
                         + " ZPOPMIN ZPOPMAX ZREMRANGEBYRANK ZREMRANGEBYSCORE ZREMRANGEBYLEX XADD XDEL XTRIM XCLAIM"
                         + " XAUTOCLAIM PFADD GEOADD RESTORE");
-        add(Access.BLOCKING, false, "BLPOP BRPOP BLMOVE BLMPOP BRPOPLPUSH BZPOPMIN BZPOPMAX BZMPOP");
+        add(
+                Access.WRITE,
+                false,
+                "DELEX HEXPIREAT MOVE HPERSIST HPEXPIREAT DIGEST STRALGO SPUBLISH"
+                        + " XACKDEL XCFGSET XDELEX VADD VCARD VDIM VEMB VGETATTR VINFO VLINKS"
+                        + " VRANDMEMBER VREM VSETATTR VSIM");
+        add(Access.BLOCKING, false, "BLPOP BRPOP BLMOVE BLMOVEM BLMPOP BRPOPLPUSH BZPOPMIN BZPOPMAX BZMPOP");
         add(Access.MAYBE_BLOCKING_READ, false, "XREAD");
         add(Access.MAYBE_BLOCKING_WRITE, false, "XREADGROUP");
         refuse(
@@ -94,8 +105,12 @@ record CommandTraits(
         refuse(
                 "it would change a connection that all callers share: set user, password and options when connecting",
                 "AUTH HELLO READONLY READWRITE RESET QUIT ASKING SYNC PSYNC");
+        refuse(
+                "the next call would reach another server: use Lockstep.switchover(), or a connection to that one server",
+                "REPLICAOF SLAVEOF");
+        KeySpec.listedCommands().forEach(name -> BY_NAME.putIfAbsent(name, WRITE));
         for (CommandType type : CommandType.values()) {
-            BY_TYPE.put(type, BY_NAME.getOrDefault(type.toString(), UNKNOWN));
+            BY_TYPE.put(type, named(type.toString()));
         }
     }
 
@@ -118,10 +133,15 @@ record CommandTraits(
     /** The traits of a command; of an unknown one those of a write that is never repeated. */
     static CommandTraits of(RedisCommand<?, ?, ?> command) {
         ProtocolKeyword keyword = command.getType();
-        CommandTraits traits = keyword instanceof CommandType type
-                ? BY_TYPE.getOrDefault(type, UNKNOWN)
-                : BY_NAME.getOrDefault(keyword.toString().toUpperCase(Locale.ROOT), UNKNOWN);
-        return keyword == CommandType.CLIENT ? ofClient(command) : traits;
+        if (keyword instanceof CommandType type) {
+            return type == CommandType.CLIENT ? ofClient(command) : BY_TYPE.getOrDefault(type, UNKNOWN);
+        }
+        String name = keyword.toString().toUpperCase(Locale.ROOT);
+        return name.equals("CLIENT") ? ofClient(command) : named(name);
+    }
+
+    private static CommandTraits named(String name) {
+        return BY_NAME.getOrDefault(name, name.startsWith("JSON.") || name.startsWith("FT.") ? WRITE : UNKNOWN);
     }
 
     private static CommandTraits ofClient(RedisCommand<?, ?, ?> command) {
@@ -133,7 +153,11 @@ record CommandTraits(
                         false,
                         "CLIENT " + subcommand + " would change a connection that all callers share: use"
                                 + " Lockstep.exclusive()")
-                : UNKNOWN;
+                : WRITE;
+    }
+
+    boolean isKnown() {
+        return access != Access.UNKNOWN;
     }
 
     /** Whether the command changes nothing, so that it may be asked again, elsewhere, any number of times. */

@@ -2,11 +2,15 @@ package dev.lockstep.client;
 
 import dev.lockstep.client.lettuce.Facade;
 import dev.lockstep.topology.NodeAddress;
+import io.lettuce.core.ClientOptions;
+import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 import io.lettuce.core.api.sync.RedisCommands;
 import io.lettuce.core.codec.RedisCodec;
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
 /**
@@ -38,16 +42,13 @@ public final class Exclusive<K, V> implements AutoCloseable {
             NodeAddress primary = shard == null ? null : shard.primary().address();
             if (shard != null && primary != null) {
                 try {
-                    LinkOpener.Made made = lockstep.opener()
-                            .connect(primary)
-                            .toCompletableFuture()
-                            .join();
+                    LinkOpener.Made made = connect(lockstep.opener(), primary, deadline);
                     var path = new ExclusivePath(primary, made, shard, slot, policy, lockstep.deadlines());
                     return new Exclusive<>(Facade.over(
                             path,
                             codec,
-                            Duration.ofNanos(policy.timeoutNanos()).plusSeconds(1),
-                            lockstep.facadeOptions(),
+                            Duration.ofNanos(policy.timeoutNanos()),
+                            ClientOptions.create(),
                             lockstep.resources()));
                 } catch (CompletionException e) {
                     shard.suspect(primary, "no exclusive connection");
@@ -65,6 +66,20 @@ public final class Exclusive<K, V> implements AutoCloseable {
         }
     }
 
+    /** Lettuce's own limit needs the event loop, which may be blocked or gone. */
+    private static LinkOpener.Made connect(LinkOpener opener, NodeAddress primary, long deadline) {
+        CompletableFuture<LinkOpener.Made> connecting = opener.connect(primary).toCompletableFuture();
+        try {
+            return connecting
+                    .copy()
+                    .orTimeout(deadline - System.nanoTime(), TimeUnit.NANOSECONDS)
+                    .join();
+        } catch (CompletionException e) {
+            connecting.thenAccept(late -> late.connection().drop());
+            throw e;
+        }
+    }
+
     /** Lettuce's blocking API on this connection. */
     public RedisCommands<K, V> sync() {
         return facade.sync();
@@ -73,6 +88,11 @@ public final class Exclusive<K, V> implements AutoCloseable {
     /** Lettuce's asynchronous API on this connection. */
     public RedisAsyncCommands<K, V> async() {
         return facade.async();
+    }
+
+    /** Lettuce's connection, for its pools and its reactive API. It is no longer open once its primary is lost. */
+    public StatefulRedisConnection<K, V> connection() {
+        return facade;
     }
 
     /** Closes the connection; a transaction that was not executed is discarded. */

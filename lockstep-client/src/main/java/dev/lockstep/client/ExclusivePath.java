@@ -10,6 +10,7 @@ import io.lettuce.core.protocol.RedisCommand;
 import io.netty.channel.EventLoop;
 import java.net.InetSocketAddress;
 import java.net.SocketAddress;
+import java.time.Duration;
 import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.CancellationException;
@@ -57,7 +58,7 @@ final class ExclusivePath implements Dispatcher {
     private final EventLoop eventLoop;
     private final ShardRoute shard;
     private final int slot;
-    private final Policy policy;
+    private volatile Policy policy;
     private final Deadlines deadlines;
     private final Queue<Entry> pending = new ConcurrentLinkedQueue<>();
     private final AtomicBoolean closing = new AtomicBoolean();
@@ -301,6 +302,16 @@ final class ExclusivePath implements Dispatcher {
         if (!made.identity().runId().equals(runId)) {
             close();
         }
+    }
+
+    @Override
+    public void timeout(Duration timeout) {
+        policy = policy.within(timeout);
+    }
+
+    @Override
+    public boolean isOpen() {
+        return !dead && !closing.get();
     }
 
     @Override

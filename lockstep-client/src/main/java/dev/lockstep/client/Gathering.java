@@ -1,9 +1,9 @@
 package dev.lockstep.client;
 
+import dev.lockstep.client.lettuce.Recording;
 import io.lettuce.core.internal.ExceptionFactory;
 import io.lettuce.core.output.CommandOutput;
 import io.lettuce.core.protocol.RedisCommand;
-import io.netty.handler.codec.DecoderException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -83,9 +83,8 @@ final class Gathering {
         if (target != null) {
             try {
                 joining.play(parts, target);
-            } catch (RuntimeException e) {
-                command.completeExceptionally(new DecoderException(
-                        "The replies to " + command.getType() + " arrived, but their codec cannot decode them", e));
+            } catch (Throwable e) {
+                command.completeExceptionally(Recording.unreadable(command.getType(), e));
                 return;
             }
         }

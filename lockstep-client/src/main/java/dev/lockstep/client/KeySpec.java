@@ -10,6 +10,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -51,7 +52,9 @@ enum KeySpec {
                         + " RESET QUIT READONLY READWRITE ASKING SUBSCRIBE UNSUBSCRIBE PSUBSCRIBE PUNSUBSCRIBE MONITOR MIGRATE"
                         + " HOTKEYS");
         add(SECOND, "OBJECT MEMORY XINFO XGROUP FT.CURSOR");
-        add(FIRST_TWO, "RENAME RENAMENX COPY LMOVE BLMOVE RPOPLPUSH BRPOPLPUSH SMOVE GEOSEARCHSTORE ZRANGESTORE LCS");
+        add(
+                FIRST_TWO,
+                "RENAME RENAMENX COPY LMOVE BLMOVE LMOVEM BLMOVEM RPOPLPUSH BRPOPLPUSH SMOVE GEOSEARCHSTORE ZRANGESTORE LCS");
         add(
                 ALL,
                 "MGET DEL UNLINK EXISTS TOUCH SINTER SUNION SDIFF SINTERSTORE SUNIONSTORE SDIFFSTORE PFCOUNT PFMERGE WATCH"
@@ -74,6 +77,10 @@ enum KeySpec {
         for (String name : names.split(" ", -1)) {
             BY_NAME.put(name, spec);
         }
+    }
+
+    static Set<String> listedCommands() {
+        return BY_NAME.keySet();
     }
 
     /** Where the command's keys are; of one that is not listed, the first argument, as in nearly all commands. */

@@ -11,16 +11,19 @@ import dev.lockstep.topology.Topology;
 import dev.lockstep.topology.TopologyException;
 import dev.lockstep.topology.TopologyListener;
 import dev.lockstep.topology.TopologyWatcher;
-import io.lettuce.core.ClientOptions;
-import io.lettuce.core.TimeoutOptions;
 import io.lettuce.core.codec.RedisCodec;
 import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
 import io.lettuce.core.resource.ClientResources;
+import io.netty.util.concurrent.DefaultThreadFactory;
+import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.HashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
@@ -54,9 +57,15 @@ public final class Lockstep implements AutoCloseable {
     private final @Nullable LoneCallers callers;
     private final TopologyWatcher watcher;
     private final ScheduledExecutorService timer;
+    /** A thread of Netty's kind, so that it never runs an event loop as a lone caller would. */
+    private final ExecutorService queues =
+            Executors.newSingleThreadExecutor(new DefaultThreadFactory("lockstep-call-queues", true));
+
     private final Deadlines deadlines = new Deadlines();
     private final Events events;
     private final Routes routes;
+    private final CommandPath.Shared paths;
+    private final BlockingCommands blockingCommands;
     private final PubSubs pubSubs;
     private final LinkOpener opener;
     private final Floors shared = Floors.shared();
@@ -133,6 +142,14 @@ public final class Lockstep implements AutoCloseable {
                 builder.heldCalls, builder.heldBytes, builder.journalBytes, builder.replicaPatience.toNanos());
         shardMaker = name -> new ShardRoute(name, around, limits);
         pubSubs = new PubSubs(deployment, resources, routes);
+        NodeAddress seed = deployment.seeds().get(0);
+        paths = new CommandPath.Shared(
+                routes,
+                deadlines,
+                new KeyTimeouts(builder.keyTimeouts),
+                InetSocketAddress.createUnresolved(seed.host(), seed.port()),
+                callers);
+        blockingCommands = new BlockingCommands(path(ownPolicy().onRollback(OnRollback.REPORT), StringCodec.UTF8));
         primary = view(Consistency.primary(), false);
         replica = view(Consistency.session(), true);
         session = view(Consistency.session(), false);
@@ -334,6 +351,7 @@ public final class Lockstep implements AutoCloseable {
         routes.close();
         pubSubs.close();
         timer.shutdownNow();
+        queues.shutdown();
         nodes.close();
         if (callers != null) {
             callers.close();
@@ -366,8 +384,11 @@ public final class Lockstep implements AutoCloseable {
     }
 
     CommandPath path(Policy policy, RedisCodec<?, ?> codec) {
-        return new CommandPath(
-                routes, policy, deadlines, codec, deployment.seeds().get(0), callers);
+        return new CommandPath(paths, policy, codec);
+    }
+
+    CallQueue newQueue() {
+        return new CallQueue(blockingCommands, queues);
     }
 
     Floors sharedFloors() {
@@ -403,10 +424,6 @@ public final class Lockstep implements AutoCloseable {
         return resources;
     }
 
-    ClientOptions facadeOptions() {
-        return ClientOptions.builder().timeoutOptions(TimeoutOptions.create()).build();
-    }
-
     @Override
     public String toString() {
         return "Lockstep[" + deployment + "]";
@@ -417,6 +434,7 @@ public final class Lockstep implements AutoCloseable {
 
         private final Deployment deployment;
         private final List<LockstepListener> listeners = new ArrayList<>();
+        private final Map<String, Duration> keyTimeouts = new HashMap<>();
         private OnRollback onRollback = OnRollback.REPORT;
         private OnUncovered uncovered = OnUncovered.WAIT;
         private int heldCalls = 65_536;
@@ -446,6 +464,19 @@ public final class Lockstep implements AutoCloseable {
         /** What becomes of a call to a slot of a Redis Cluster that no shard owns. Default: it waits. */
         public Builder onUncovered(OnUncovered choice) {
             uncovered = choice;
+            return this;
+        }
+
+        /**
+         * A shorter timeout for calls whose first key begins with {@code prefix}, on every view: for a use of Redis that should fail
+         * fast, such as a rate limiter. Of several prefixes that match, the longest counts. Exclusive connections keep their timeout.
+         */
+        public Builder keyTimeout(String prefix, Duration timeout) {
+            if (timeout.isNegative() || timeout.isZero()) {
+                throw new IllegalArgumentException("The timeout of the keys " + prefix + "… is " + timeout.toMillis()
+                        + " ms; expected more than zero");
+            }
+            keyTimeouts.put(prefix, timeout);
             return this;
         }
 

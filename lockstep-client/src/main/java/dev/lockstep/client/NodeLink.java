@@ -380,7 +380,8 @@ final class NodeLink {
     }
 
     boolean hasOnlyEndedCalls() {
-        return inFlight.stream().allMatch(attempt -> attempt.call == null || attempt.call.isDone());
+        return !inFlight.isEmpty()
+                && inFlight.stream().allMatch(attempt -> attempt.call == null || attempt.call.isDone());
     }
 
     @Override

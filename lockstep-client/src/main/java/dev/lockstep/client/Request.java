@@ -41,7 +41,7 @@ final class Request {
         try {
             command.encode(buffer);
             return written(buffer);
-        } catch (RuntimeException e) {
+        } catch (Throwable e) {
             throw new RefusedException(
                     command.getType() + " was not sent: its arguments cannot be encoded ("
                             + e.getClass().getSimpleName() + "). Check them and the codec of the view",

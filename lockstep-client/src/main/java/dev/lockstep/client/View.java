@@ -2,6 +2,7 @@ package dev.lockstep.client;
 
 import dev.lockstep.client.lettuce.Batched;
 import dev.lockstep.client.lettuce.Facade;
+import io.lettuce.core.ClientOptions;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 import io.lettuce.core.api.sync.RedisCommands;
@@ -20,15 +21,14 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Calls that one thread makes through one view to the same keys are executed in the order they were made, also when they
  * are held, sent again or sent elsewhere; only a read that a replica answers may, if it is not awaited, see a write that was
- * called after it. Commands that change the state of a connection (MULTI, SELECT, SUBSCRIBE, …) fail with {@link
- * UnsupportedOperationException}, which names what to use instead.
+ * called after it, and blocking commands keep their order only in a {@link #batch} or a {@linkplain #connection() pipeline}.
+ * Commands that change the state of a connection (MULTI, SELECT, SUBSCRIBE, …) throw an {@link UnsupportedOperationException},
+ * also from {@link #async()}. It names what to use instead.
  *
  * @param <K> key type
  * @param <V> value type
  */
 public final class View<K, V> {
-
-    private static final Duration BACKSTOP = Duration.ofSeconds(1);
 
     private final Lockstep lockstep;
     private final Policy policy;
@@ -70,17 +70,20 @@ public final class View<K, V> {
      * @return the answers in the order of the calls; for one that failed, its exception
      */
     public List<@Nullable Object> batch(Consumer<RedisAsyncCommands<K, V>> calls) {
-        Batch batch = new Batch(lockstep.path(policy, codec));
+        Batch batch = new Batch(lockstep.path(policy, codec), lockstep.newQueue());
         calls.accept(new Batched.Commands<>(facade(), codec, batch::add));
         return batch.run();
     }
 
     /**
      * Lettuce's connection over this view, for frameworks that build on one; it also has the reactive API. Each call gives
-     * another one. Closing it ends nothing that others use.
+     * another one. Closing it, or setting its timeout, changes nothing that others use.
+     *
+     * <p>{@code setAutoFlushCommands(false)} makes it a pipeline: as in a {@link #batch}, no call then overtakes another one to the same
+     * keys, not even a blocking one. Calls do not wait for {@code flushCommands()}.
      */
     public StatefulRedisConnection<K, V> connection() {
-        Facade<K, V> own = make();
+        Facade<K, V> own = make(false);
         own.activated();
         return own;
     }
@@ -149,18 +152,18 @@ public final class View<K, V> {
         Facade<K, V> known = facade;
         if (known == null) {
             // Two threads may both make one; they are alike, and one of them is kept.
-            known = make();
+            known = make(true);
             facade = known;
         }
         return known;
     }
 
-    private Facade<K, V> make() {
+    private Facade<K, V> make(boolean shared) {
         return Facade.over(
-                lockstep.path(policy, codec),
+                new ViewConnection(lockstep.path(policy, codec), lockstep.newQueue(), shared),
                 codec,
-                Duration.ofNanos(policy.timeoutNanos()).plus(BACKSTOP),
-                lockstep.facadeOptions(),
+                Duration.ofNanos(policy.timeoutNanos()),
+                ClientOptions.create(),
                 lockstep.resources());
     }
 

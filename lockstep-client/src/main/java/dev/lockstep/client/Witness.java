@@ -73,12 +73,8 @@ public final class Witness<K, V> {
     }
 
     private Call call(Witnessed<K, V, ?> command) {
-        RuntimeException refusal = path.refusal(command);
-        if (refusal != null) {
-            throw refusal;
-        }
+        CommandTraits traits = CommandPath.checkShareable(command);
         Request request = Request.of(command);
-        CommandTraits traits = CommandTraits.of(command);
         if (traits.blocks(request)) {
             throw new UnsupportedOperationException(command.getType()
                     + " may wait at the server, where nobody can say in which history it ends: call it on a view");

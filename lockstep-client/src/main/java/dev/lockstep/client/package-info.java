@@ -19,7 +19,7 @@
  *   <li>Values that are kept: TrackedReads, TrackedLane, TrackedTenure, Trackers, Shelf, Warrant, Era, Fill.
  *   <li>Answers with their history: Witness, Testimony, Witnessed, Provenance.
  *   <li>One connection: LinkOpener, NodeLink, Outbox, Attempt, Fence, SettingsCheck, LoneCallers.
- *   <li>One call: CommandPath, SlotPath, Call, Part, Gathering, LoneCall, Deadlines, Scans, Scripts.
+ *   <li>One call: ViewConnection, CallQueue, CommandPath, SlotPath, Call, Part, Gathering, LoneCall, Deadlines, Scans, Scripts.
  *   <li>What a session has seen: Floors, Floor, Mark, Lineage, Samples, SeenElsewhere.
  *   <li>Commands: CommandTraits, KeySpec, Request, Redirect, Join.
  * </ul>

@@ -66,7 +66,7 @@ class BatchIT {
             calls.set("text", "no number");
             calls.incr("text");
             calls.set("text", "bad");
-            calls.select(3);
+            calls.ping();
             calls.blpop(0.01, "nothing");
             calls.scan();
             calls.get("text");
@@ -76,7 +76,7 @@ class BatchIT {
         assertThat(answers.get(0)).isEqualTo("OK");
         assertThat(answers.get(1)).isInstanceOf(RedisCommandExecutionException.class);
         assertThat(answers.get(2)).isInstanceOf(RefusedException.class);
-        assertThat(answers.get(3)).isInstanceOf(UnsupportedOperationException.class);
+        assertThat(answers.get(3)).isEqualTo("PONG");
         assertThat(answers.get(4)).isNull();
         assertThat(answers.get(5)).isInstanceOf(KeyScanCursor.class);
         assertThat(answers.get(6)).isEqualTo("no number");

@@ -297,7 +297,7 @@ class ClusterCommandsIT {
             }
             calls.mget("text", "missing", "text");
             calls.incr("text");
-            calls.select(3);
+            calls.sunion("a", "b");
             calls.get("text");
         });
         assertThat(answers).hasSize(1_004);
@@ -307,7 +307,7 @@ class ClusterCommandsIT {
         KeyValue<String, String> text = KeyValue.just("text", "no number");
         assertThat(answers.get(1_000)).isEqualTo(List.of(text, KeyValue.empty("missing"), text));
         assertThat(answers.get(1_001)).isInstanceOf(RedisCommandExecutionException.class);
-        assertThat(answers.get(1_002)).isInstanceOf(UnsupportedOperationException.class);
+        assertThat(answers.get(1_002)).isInstanceOf(RefusedException.class);
         assertThat(answers.get(1_003)).isEqualTo("no number");
         assertThat(cache.session().batch(calls -> {})).isEmpty();
     }

@@ -51,6 +51,7 @@ class CommandTraitsTest {
     @ParameterizedTest
     @CsvSource({
         "BLPOP k 0, true",
+        "BLMOVEM from to LEFT RIGHT 0, true",
         "XREAD COUNT 1 BLOCK 10 STREAMS s 0, true",
         "XREAD COUNT 1 STREAMS block 0, false",
         "XREADGROUP GROUP g c BLOCK 0 STREAMS s 0, true",

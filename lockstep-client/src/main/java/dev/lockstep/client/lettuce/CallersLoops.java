@@ -67,8 +67,8 @@ public final class CallersLoops implements AutoCloseable {
     /** Ends the loops' threads. */
     @Override
     public void close() {
-        resources.shutdown(0, 1, TimeUnit.SECONDS).syncUninterruptibly();
-        provider.shutdown(0, 1, TimeUnit.SECONDS).syncUninterruptibly();
+        resources.shutdown(0, 1, TimeUnit.SECONDS).awaitUninterruptibly(5, TimeUnit.SECONDS);
+        provider.shutdown(0, 1, TimeUnit.SECONDS).awaitUninterruptibly(5, TimeUnit.SECONDS);
     }
 
     /** Whatever kind of loops Lettuce asks for: {@link #check} has made sure that theirs are Java's own sockets. */

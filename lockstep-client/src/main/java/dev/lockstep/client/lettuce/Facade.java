@@ -3,6 +3,8 @@ package dev.lockstep.client.lettuce;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisChannelWriter;
 import io.lettuce.core.StatefulRedisConnectionImpl;
+import io.lettuce.core.TimeoutOptions;
+import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.push.PushListener;
 import io.lettuce.core.api.sync.RedisCommands;
 import io.lettuce.core.cluster.api.sync.RedisClusterCommands;
@@ -24,31 +26,66 @@ import org.jspecify.annotations.Nullable;
  * @param <K> key type
  * @param <V> value type
  */
-public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> {
+public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implements StatefulRedisConnection<K, V> {
+    /* Lettuce's pools see only the interfaces that the class itself names. */
+
+    private static final long BACKSTOP_MILLIS = 1000;
+    private static final Duration FOR_EVER = Duration.ofDays(3650);
 
     private final Dispatcher dispatcher;
 
     /**
      * A facade whose options are set, since the first synchronous call reads them.
      *
-     * @param patience how long the synchronous API waits at most; a backstop only, since every call is ended by its own
-     *     deadline, with an exception that says more
+     * @param timeout within which the dispatcher ends each call
      */
     public static <K, V> Facade<K, V> over(
             Dispatcher dispatcher,
             RedisCodec<K, V> codec,
-            Duration patience,
+            Duration timeout,
             ClientOptions options,
             ClientResources resources) {
         Writer writer = new Writer(dispatcher, resources, Spans.of(resources, dispatcher.peer()));
-        Facade<K, V> facade = new Facade<>(dispatcher, writer, codec, patience);
-        facade.setOptions(options);
+        Facade<K, V> facade = new Facade<>(dispatcher, writer, codec, timeout);
+        facade.setOptions(options.mutate().timeoutOptions(facade.backstop()).build());
         return facade;
     }
 
-    private Facade(Dispatcher dispatcher, Writer writer, RedisCodec<K, V> codec, Duration patience) {
-        super(writer, NoPushes.INSTANCE, codec, patience);
+    private Facade(Dispatcher dispatcher, Writer writer, RedisCodec<K, V> codec, Duration timeout) {
+        super(writer, NoPushes.INSTANCE, codec, timeout);
         this.dispatcher = dispatcher;
+    }
+
+    /** The synchronous API waits a little longer than a call takes, since the call's own exception says more. */
+    private TimeoutOptions backstop() {
+        return TimeoutOptions.builder()
+                .timeoutSource(new TimeoutOptions.TimeoutSource() {
+                    @Override
+                    public long getTimeout(RedisCommand<?, ?, ?> command) {
+                        return limit().toMillis() + BACKSTOP_MILLIS;
+                    }
+                })
+                .timeoutCommands()
+                .build();
+    }
+
+    /** To Lettuce, a timeout of zero means none. */
+    private Duration limit() {
+        Duration timeout = getTimeout();
+        return timeout.isZero() || timeout.compareTo(FOR_EVER) > 0 ? FOR_EVER : timeout;
+    }
+
+    @Override
+    public void setTimeout(Duration timeout) {
+        super.setTimeout(timeout);
+        if (dispatcher != null) { // Lettuce's constructor calls this, too
+            dispatcher.timeout(limit());
+        }
+    }
+
+    @Override
+    public boolean isOpen() {
+        return super.isOpen() && dispatcher.isOpen();
     }
 
     @Override
@@ -121,8 +158,7 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> {
 
         @Override
         public void setAutoFlushCommands(boolean autoFlush) {
-            throw new UnsupportedOperationException(
-                    "Lockstep flushes by itself what is queued together; remove the call of setAutoFlushCommands");
+            dispatcher.pipeline(!autoFlush);
         }
 
         @Override
@@ -139,7 +175,8 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> {
 
         @Override
         public void addListener(PushListener listener) {
-            throw new UnsupportedOperationException("Push messages do not reach a shared view; use Lockstep.pubSub()");
+            throw new UnsupportedOperationException(
+                    "Push messages belong to one socket, and Lockstep does not pass them on: use Lockstep.pubSub() for messages, and a NearCache for invalidations");
         }
 
         @Override

@@ -11,6 +11,7 @@ import io.lettuce.core.protocol.RedisCommand;
 import io.lettuce.core.pubsub.PubSubEndpoint;
 import io.lettuce.core.pubsub.RedisPubSubAdapter;
 import io.lettuce.core.pubsub.RedisPubSubListener;
+import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
 import io.lettuce.core.pubsub.StatefulRedisPubSubConnectionImpl;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -23,6 +24,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -34,7 +36,9 @@ import org.jspecify.annotations.Nullable;
  * @param <K> channel type
  * @param <V> message type
  */
-public final class FollowingPubSub<K, V> extends StatefulRedisPubSubConnectionImpl<K, V> {
+public final class FollowingPubSub<K, V> extends StatefulRedisPubSubConnectionImpl<K, V>
+        implements StatefulRedisPubSubConnection<K, V> {
+    /* Lettuce's pools see only the interfaces that the class itself names. */
 
     /** What the channels of a server's news of its own keys begin with. */
     private static final byte[] KEY_EVENTS = "__key".getBytes(StandardCharsets.US_ASCII);
@@ -60,6 +64,12 @@ public final class FollowingPubSub<K, V> extends StatefulRedisPubSubConnectionIm
     @Override
     public void removeListener(RedisPubSubListener<K, V> listener) {
         hub.remove(listener);
+    }
+
+    /** Has a limit, since the owner of the event loop may have ended it. */
+    @Override
+    public CompletableFuture<Void> closeAsync() {
+        return super.closeAsync().copy().completeOnTimeout(null, 2, TimeUnit.SECONDS);
     }
 
     /** Has a user's tracing told of the subscriptions; {@code spans} name the node that it follows at that moment. */

@@ -4,7 +4,6 @@ import io.lettuce.core.output.CommandOutput;
 import io.lettuce.core.output.MultiOutput;
 import io.lettuce.core.protocol.CommandWrapper;
 import io.lettuce.core.protocol.RedisCommand;
-import io.netty.handler.codec.DecoderException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.function.Consumer;
@@ -85,9 +84,8 @@ public final class ObservedCommand<K, V, T> extends CommandWrapper<K, V, T> {
         } else if (target != null) {
             try {
                 reply.replay(target);
-            } catch (RuntimeException e) {
-                super.completeExceptionally(new DecoderException(
-                        "The reply to " + getType() + " arrived, but its codec cannot decode it", e));
+            } catch (Throwable e) {
+                super.completeExceptionally(Recording.unreadable(getType(), e));
                 return;
             }
         }

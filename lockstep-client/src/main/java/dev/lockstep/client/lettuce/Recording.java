@@ -3,6 +3,8 @@ package dev.lockstep.client.lettuce;
 import io.lettuce.core.codec.ByteArrayCodec;
 import io.lettuce.core.output.CommandOutput;
 import io.lettuce.core.output.MultiOutput;
+import io.lettuce.core.protocol.ProtocolKeyword;
+import io.netty.handler.codec.DecoderException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -61,14 +63,22 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
     }
 
     /** The same, whatever {@code target} makes of it: told each of its failures, and goes on behind that. */
-    void replay(CommandOutput<?, ?, ?> target, Consumer<RuntimeException> failed) {
+    void replay(CommandOutput<?, ?, ?> target, Consumer<Throwable> failed) {
         for (Event event : events) {
             try {
                 event.play(target);
-            } catch (RuntimeException e) {
+            } catch (Throwable e) {
                 failed.accept(e);
             }
         }
+    }
+
+    /** The end of a call whose output or codec has thrown {@code cause}. */
+    public static DecoderException unreadable(ProtocolKeyword command, Throwable cause) {
+        String why = cause instanceof UnsupportedOperationException
+                ? "its output cannot take it. Give an output for this type of reply, such as an IntegerOutput for a number"
+                : "its codec cannot decode it";
+        return new DecoderException("The reply to " + command + " arrived, but " + why, cause);
     }
 
     /** Whether an EXEC was answered so that nothing was executed. */
