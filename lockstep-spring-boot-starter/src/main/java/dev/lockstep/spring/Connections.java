@@ -41,13 +41,25 @@ final class Connections {
         return in(patient, waiting, codec);
     }
 
+    /** For one pipeline, whose calls keep their order also around those that wait in the server. */
+    StatefulRedisConnection<byte[], byte[]> pipeline() {
+        StatefulRedisConnection<byte[], byte[]> own = view.bytes().connection();
+        own.setAutoFlushCommands(false);
+        return own;
+    }
+
+    /** Replaces one that the application has closed by way of getNativeConnection(). */
     @SuppressWarnings("unchecked")
     private static <K, V> StatefulRedisConnection<K, V> in(
             Map<RedisCodec<?, ?>, StatefulRedisConnection<?, ?>> made,
             View<String, String> view,
             RedisCodec<K, V> codec) {
-        return (StatefulRedisConnection<K, V>)
-                made.computeIfAbsent(codec, types -> view.codec(types).connection());
+        var connection = (StatefulRedisConnection<K, V>) made.get(codec);
+        if (connection == null || !connection.isOpen()) {
+            connection = view.codec(codec).connection();
+            made.put(codec, connection);
+        }
+        return connection;
     }
 
     /**

@@ -7,7 +7,11 @@ import java.util.IdentityHashMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.SmartInitializingSingleton;
+import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.beans.factory.config.DestructionAwareBeanPostProcessor;
+import org.springframework.beans.factory.config.InstantiationAwareBeanPostProcessor;
 import org.springframework.core.env.Environment;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
@@ -16,25 +20,50 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactor
  * Puts a {@link LockstepConnectionFactory} in the place of each {@link LettuceConnectionFactory}, whoever made it, before it
  * is started.
  */
-final class FactoryExchange implements DestructionAwareBeanPostProcessor {
+final class FactoryExchange
+        implements BeanFactoryPostProcessor,
+                InstantiationAwareBeanPostProcessor,
+                DestructionAwareBeanPostProcessor,
+                SmartInitializingSingleton {
 
     private static final Logger log = LoggerFactory.getLogger(FactoryExchange.class);
 
+    private final ConfigurableListableBeanFactory beans;
     private final Environment environment;
-    private final ObjectProvider<LockstepProperties> properties;
-    private final ObjectProvider<LockstepCustomizer> customizers;
-    private final ObjectProvider<LockstepListener> listeners;
     private final IdentityHashMap<Object, LockstepConnectionFactory> exchanged = new IdentityHashMap<>();
 
-    FactoryExchange(
-            Environment environment,
-            ObjectProvider<LockstepProperties> properties,
-            ObjectProvider<LockstepCustomizer> customizers,
-            ObjectProvider<LockstepListener> listeners) {
+    FactoryExchange(ConfigurableListableBeanFactory beans, Environment environment) {
+        this.beans = beans;
         this.environment = environment;
-        this.properties = properties;
-        this.customizers = customizers;
-        this.listeners = listeners;
+    }
+
+    /** Spring would add this only after it has made the other processors, and the factories that they need. */
+    @Override
+    public void postProcessBeanFactory(ConfigurableListableBeanFactory same) {
+        beans.addBeanPostProcessor(this);
+    }
+
+    /** Moves behind the processors that were added since: they may change the settings of a factory that is made this early. */
+    @Override
+    public boolean postProcessAfterInstantiation(Object bean, String name) {
+        if (bean instanceof LettuceConnectionFactory && !beans.isConfigurationFrozen()) {
+            beans.addBeanPostProcessor(this);
+        }
+        return true;
+    }
+
+    /** Names the factories that no processor gets to see before they start. */
+    @Override
+    public void afterSingletonsInstantiated() {
+        for (String name : beans.getBeanNamesForType(RedisConnectionFactory.class, false, false)) {
+            if (beans.containsSingleton(name) && beans.getBean(name).getClass() == LettuceConnectionFactory.class) {
+                log.warn(
+                        "{} stays without Lockstep, and without its promises: it was registered as a finished object, or made by a"
+                                + " FactoryBean or for a BeanFactoryPostProcessor. Return it from a @Bean method, and let such a processor"
+                                + " ask for it later, by an ObjectProvider",
+                        name);
+            }
+        }
     }
 
     @Override
@@ -58,8 +87,9 @@ final class FactoryExchange implements DestructionAwareBeanPostProcessor {
     }
 
     private LockstepConnectionFactory over(LettuceConnectionFactory plain) {
-        LockstepProperties own = properties.getObject();
-        Unused.tell(environment, own);
+        LockstepProperties own = beans.getBean(LockstepProperties.class);
+        ObjectProvider<LockstepCustomizer> customizers = beans.getBeanProvider(LockstepCustomizer.class);
+        Unused.tell(environment, plain.getClientConfiguration(), own);
         Views views = Views.of(own, plain.getClientConfiguration().getReadFrom());
         Deployment.Builder where = Servers.of(plain, own).toBuilder();
         customizers.orderedStream().forEach(customizer -> customizer.customize(where));
@@ -69,9 +99,10 @@ final class FactoryExchange implements DestructionAwareBeanPostProcessor {
                 .heldCalls(own.held().calls())
                 .heldBytes(own.held().size().toBytes());
         plain.getClientConfiguration().getClientResources().ifPresent(builder::clientResources);
+        beans.getBean(KeyTimeoutProperties.class).keyTimeout().forEach(builder::keyTimeout);
         KeyEventSetting events = new KeyEventSetting();
         builder.listener(events);
-        listeners.orderedStream().forEach(builder::listener);
+        beans.getBeanProvider(LockstepListener.class).orderedStream().forEach(builder::listener);
         customizers.orderedStream().forEach(customizer -> customizer.customize(builder));
         // An application starts whether or not its servers do.
         return new LockstepConnectionFactory(builder.connectLater(), deployment, views, events, plain);

@@ -5,6 +5,7 @@ import dev.lockstep.client.OutcomeUnknownException;
 import dev.lockstep.client.RefusedException;
 import io.lettuce.core.RedisCommandTimeoutException;
 import io.lettuce.core.RedisException;
+import io.netty.handler.codec.DecoderException;
 import org.jspecify.annotations.Nullable;
 import org.springframework.dao.DataAccessException;
 import org.springframework.dao.InvalidDataAccessApiUsageException;
@@ -21,6 +22,9 @@ final class Failures {
     static @Nullable DataAccessException translate(Throwable failure) {
         for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
             String message = String.valueOf(cause.getMessage());
+            if (cause instanceof DecoderException) {
+                return new RedisSystemException(message, cause);
+            }
             if (cause instanceof RefusedException || cause instanceof UnsupportedOperationException) {
                 return new InvalidDataAccessApiUsageException(message, cause);
             }

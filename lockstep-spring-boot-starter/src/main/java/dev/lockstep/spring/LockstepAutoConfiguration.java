@@ -1,9 +1,9 @@
 package dev.lockstep.spring;
 
 import dev.lockstep.client.Lockstep;
-import dev.lockstep.client.LockstepListener;
 import org.springframework.beans.factory.ListableBeanFactory;
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBooleanProperty;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
@@ -24,17 +24,13 @@ import org.springframework.data.redis.connection.RedisConnectionFactory;
             "org.springframework.boot.data.redis.autoconfigure.DataRedisAutoConfiguration" // Spring Boot 4
         })
 @ConditionalOnBooleanProperty(name = "lockstep.enabled", matchIfMissing = true)
-@EnableConfigurationProperties(LockstepProperties.class)
+@EnableConfigurationProperties({LockstepProperties.class, KeyTimeoutProperties.class})
 @ImportRuntimeHints(NativeHints.class)
 public class LockstepAutoConfiguration {
 
     @Bean
-    static FactoryExchange lockstepFactoryExchange(
-            Environment environment,
-            ObjectProvider<LockstepProperties> properties,
-            ObjectProvider<LockstepCustomizer> customizers,
-            ObjectProvider<LockstepListener> listeners) {
-        return new FactoryExchange(environment, properties, customizers, listeners);
+    static FactoryExchange lockstepFactoryExchange(ConfigurableListableBeanFactory beans, Environment environment) {
+        return new FactoryExchange(beans, environment);
     }
 
     @Bean

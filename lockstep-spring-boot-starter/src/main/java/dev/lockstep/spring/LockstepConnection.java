@@ -9,6 +9,7 @@ import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.springframework.dao.DataAccessException;
+import org.springframework.dao.InvalidDataAccessApiUsageException;
 import org.springframework.data.redis.RedisConnectionFailureException;
 import org.springframework.data.redis.connection.MessageListener;
 import org.springframework.data.redis.connection.RedisClusterConnection;
@@ -66,7 +67,7 @@ final class LockstepConnection extends LettuceConnection {
 
     @Override
     public void openPipeline() {
-        board.pipelined(true);
+        board.openPipeline();
         super.openPipeline();
     }
 
@@ -75,7 +76,23 @@ final class LockstepConnection extends LettuceConnection {
         try {
             return super.closePipeline();
         } finally {
-            board.pipelined(false);
+            board.closePipeline();
+        }
+    }
+
+    @Override
+    public void select(int database) {
+        if (!board.maySelect() || across != null) {
+            super.select(database); // refuses
+        }
+        if (isQueueing()) {
+            throw new InvalidDataAccessApiUsageException(
+                    "SELECT is refused inside a transaction: call select before multi");
+        }
+        try {
+            board.select(database);
+        } catch (RuntimeException e) {
+            throw convertLettuceAccessException(e);
         }
     }
 
@@ -185,6 +202,7 @@ final class LockstepConnection extends LettuceConnection {
     @Override
     public void close() {
         super.close();
+        board.close();
         if (subscription != null) {
             subscription.close();
         }

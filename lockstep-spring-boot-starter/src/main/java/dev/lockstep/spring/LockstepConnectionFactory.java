@@ -10,6 +10,7 @@ import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.codec.ByteArrayCodec;
 import io.lettuce.core.codec.RedisCodec;
 import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
+import io.netty.util.concurrent.FastThreadLocalThread;
 import java.nio.ByteBuffer;
 import java.time.Duration;
 import java.util.Objects;
@@ -20,12 +21,12 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.springframework.dao.DataAccessException;
 import org.springframework.data.redis.connection.RedisClusterConnection;
+import org.springframework.data.redis.connection.RedisConnection;
 import org.springframework.data.redis.connection.RedisSentinelConnection;
-import org.springframework.data.redis.connection.RedisStandaloneConfiguration;
-import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceConnection;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionProvider;
+import reactor.core.scheduler.Schedulers;
 
 /**
  * All of Spring Data Redis over a {@link Lockstep}: templates, repositories, caches, listeners, reactive or not.
@@ -34,7 +35,7 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnectionProvid
  * single nodes ({@link #getClusterConnection()}, {@link #getSentinelConnection()}) is done by the factory that was there: it
  * connects when it is first asked for, and does not wait for failovers.
  */
-public class LockstepConnectionFactory extends LettuceConnectionFactory {
+public class LockstepConnectionFactory extends FactorySettings {
 
     private static final Duration BACKSTOP = Duration.ofSeconds(2);
     private static final ThreadLocal<@Nullable Duration> HURRY = new ThreadLocal<>();
@@ -46,6 +47,7 @@ public class LockstepConnectionFactory extends LettuceConnectionFactory {
     private final Connections shared;
     private final LockstepConnection.AtStart atStart;
     private final boolean sharded;
+    private final Provider ofBytes;
     private volatile @Nullable StatefulRedisConnection<ByteBuffer, ByteBuffer> reactive;
 
     /**
@@ -58,7 +60,7 @@ public class LockstepConnectionFactory extends LettuceConnectionFactory {
             Views views,
             KeyEventSetting events,
             LettuceConnectionFactory plain) {
-        super(server(deployment, plain), client(deployment, plain));
+        super(plain);
         this.lockstep = lockstep;
         this.plain = plain;
         this.views = views;
@@ -67,27 +69,7 @@ public class LockstepConnectionFactory extends LettuceConnectionFactory {
         this.atStart = new LockstepConnection.AtStart(new Arrival(lockstep.primary()), events);
         events.of(lockstep);
         this.sharded = deployment.mode() == Deployment.Mode.CLUSTER;
-        setPhase(plain.getPhase());
-        setAutoStartup(plain.isAutoStartup());
-        setEarlyStartup(plain.isEarlyStartup());
-        setConvertPipelineAndTxResults(plain.getConvertPipelineAndTxResults());
-    }
-
-    /** As if it were one server: the view finds the primary, and the slots of a cluster. */
-    private static RedisStandaloneConfiguration server(Deployment deployment, LettuceConnectionFactory plain) {
-        var first = deployment.seeds().get(0);
-        var server = new RedisStandaloneConfiguration(first.host(), first.port());
-        server.setDatabase(plain.getDatabase());
-        return server;
-    }
-
-    private static LettuceClientConfiguration client(Deployment deployment, LettuceConnectionFactory plain) {
-        // Each call ends within its own time, and says why: Spring must not give up before.
-        var client = LettuceClientConfiguration.builder()
-                .commandTimeout(patience(deployment, plain).plus(BACKSTOP));
-        plain.getClientConfiguration().getClientResources().ifPresent(client::clientResources);
-        plain.getClientConfiguration().getClientName().ifPresent(client::clientName);
-        return client.build();
+        this.ofBytes = new Provider(ByteArrayCodec.INSTANCE);
     }
 
     /** A call that waits in the server may take as long as with Lettuce. */
@@ -152,14 +134,26 @@ public class LockstepConnectionFactory extends LettuceConnectionFactory {
         return new Provider(codec);
     }
 
+    /** As Spring's own, but without {@link #isClusterAware()}, which is too slow for each call. */
+    @Override
+    public RedisConnection getConnection() {
+        if (!isRunning()) {
+            super.getConnection(); // throws, and names the state
+        }
+        LettuceConnection connection =
+                doCreateLettuceConnection(null, ofBytes, patience.plus(BACKSTOP).toMillis(), getDatabase());
+        connection.setConvertPipelineAndTxResults(getConvertPipelineAndTxResults());
+        return connection;
+    }
+
     @Override
     protected LettuceConnection doCreateLettuceConnection(
-            StatefulRedisConnection<byte[], byte[]> shared,
+            @Nullable StatefulRedisConnection<byte[], byte[]> shared,
             LettuceConnectionProvider provider,
             long timeout,
             int database) {
         return new LockstepConnection(
-                new Switchboard(connections()),
+                new Switchboard(connections(), plain.getShareNativeConnection()),
                 provider,
                 timeout,
                 database,
@@ -257,10 +251,23 @@ public class LockstepConnectionFactory extends LettuceConnectionFactory {
 
         @Override
         public <T extends StatefulConnection<?, ?>> CompletionStage<T> getConnectionAsync(Class<T> type) {
+            if (!type.equals(StatefulRedisPubSubConnection.class)) {
+                return openOrWait(type);
+            }
+            if (Thread.currentThread() instanceof FastThreadLocalThread || Schedulers.isInNonBlockingThread()) {
+                // Connecting blocks, and may need this very thread.
+                return CompletableFuture.completedFuture(type)
+                        .thenComposeAsync(this::openOrWait, Schedulers.boundedElastic()::schedule);
+            }
+            atStart.arrival().isSoon(); // so that an application listens before it goes on, if its servers run
+            return openOrWait(type);
+        }
+
+        private <T extends StatefulConnection<?, ?>> CompletionStage<T> openOrWait(Class<T> type) {
             try {
                 return CompletableFuture.completedFuture(getConnection(type));
             } catch (NoPrimaryException notYetFound) {
-                return atStart.arrival().whenThere().thenCompose(there -> getConnectionAsync(type));
+                return atStart.arrival().whenThere().thenCompose(there -> openOrWait(type));
             } catch (RuntimeException e) {
                 return CompletableFuture.failedFuture(e);
             }

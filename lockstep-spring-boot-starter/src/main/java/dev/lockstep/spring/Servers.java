@@ -69,10 +69,10 @@ final class Servers {
                     .seeds(addresses(cluster.getClusterNodes(), RedisURI.DEFAULT_REDIS_PORT));
             login(to, cluster.getUsername(), cluster.getPassword());
         } else if (configuration instanceof RedisStaticMasterReplicaConfiguration nodes) {
-            // The primary comes first, and tells who its replicas are.
-            RedisStandaloneConfiguration first = nodes.getNodes().get(0);
             to = Deployment.builder(Mode.STANDALONE)
-                    .seed(first.getHostName(), first.getPort())
+                    .seeds(nodes.getNodes().stream()
+                            .map(node -> new NodeAddress(node.getHostName(), node.getPort()))
+                            .toList())
                     .database(nodes.getDatabase());
             login(to, nodes.getUsername(), nodes.getPassword());
         } else if (factory.getSocketConfiguration() != null) {

@@ -1,6 +1,8 @@
 package dev.lockstep.spring;
 
 import dev.lockstep.client.Exclusive;
+import io.lettuce.core.RedisCommandExecutionException;
+import io.lettuce.core.RedisException;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.codec.ByteArrayCodec;
 import java.lang.reflect.Method;
@@ -10,20 +12,24 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * Which connection each call of one {@link LockstepConnection} takes: the one that all share, one for calls that wait in the
- * server, or one of its own from WATCH or MULTI to EXEC.
+ * server, one for a pipeline, or one of its own from WATCH or MULTI to EXEC.
  */
 final class Switchboard {
     /* Spring Data decides between two connections by itself, a shared and a dedicated one, and takes the shared one for reads
      * after WATCH. There a replica might answer with a value from before the WATCH, and EXEC would overwrite a later one. */
 
     private final Connections connections;
+    private final boolean mustShare;
     private final StatefulRedisConnection<byte[], byte[]> shared = facing(false);
     private final StatefulRedisConnection<byte[], byte[]> dedicated = facing(true);
     private @Nullable Exclusive<byte[], byte[]> own;
     private boolean transaction;
-    private boolean pipelined;
+    private boolean selected;
+    private @Nullable StatefulRedisConnection<byte[], byte[]> pipeline;
 
-    Switchboard(Connections connections) {
+    /** @param mustShare the factory's shareNativeConnection, with which Spring Data refuses SELECT */
+    Switchboard(Connections connections, boolean mustShare) {
+        this.mustShare = mustShare;
         this.connections = connections;
     }
 
@@ -35,8 +41,24 @@ final class Switchboard {
         return dedicated;
     }
 
-    void pipelined(boolean now) {
-        pipelined = now;
+    void openPipeline() {
+        if (pipeline == null) {
+            pipeline = connections.pipeline();
+        }
+    }
+
+    void closePipeline() {
+        pipeline = null;
+    }
+
+    boolean maySelect() {
+        return !mustShare;
+    }
+
+    /** From here on all calls take a connection of their own, until this one is closed. */
+    void select(int database) {
+        own(null).sync().select(database);
+        selected = true;
     }
 
     /**
@@ -45,22 +67,45 @@ final class Switchboard {
      * @param key as in {@link Connections#exclusive}
      */
     void beginTransaction(byte @Nullable [] key) {
-        if (transaction) {
-            return;
-        }
-        if (pipelined) {
-            connections.shared(ByteArrayCodec.INSTANCE).sync().ping(); // what was called before is executed before
-        }
-        if (own == null) {
-            own = connections.exclusive(key);
-        }
+        own(key);
         transaction = true;
     }
 
-    /** Answers that are still to come keep its connection open. */
+    private Exclusive<byte[], byte[]> own(byte @Nullable [] key) {
+        if (own == null) {
+            if (pipeline != null) {
+                awaitEarlierCalls(pipeline, key);
+            }
+            own = connections.exclusive(key);
+        }
+        return own;
+    }
+
+    /** TOUCH goes to the primary of the key, behind what the pipeline has sent there. */
+    private static void awaitEarlierCalls(StatefulRedisConnection<byte[], byte[]> connection, byte @Nullable [] key) {
+        try {
+            if (key == null) {
+                connection.sync().ping();
+            } else {
+                connection.sync().touch(key);
+            }
+        } catch (RedisCommandExecutionException refused) {
+            // An error is an answer, too.
+        }
+    }
+
     void endTransaction() {
         transaction = false;
-        if (!pipelined) {
+        if (own == null || selected) {
+            return;
+        }
+        try {
+            if (pipeline != null) {
+                awaitEarlierCalls(own.connection(), null); // or the rest of the pipeline would overtake them
+            }
+        } catch (RedisException lost) {
+            // Each call tells what became of it when the pipeline is closed.
+        } finally {
             close();
         }
     }
@@ -69,7 +114,7 @@ final class Switchboard {
         return transaction;
     }
 
-    private void close() {
+    void close() {
         Exclusive<byte[], byte[]> used = own;
         own = null;
         if (used != null) {
@@ -87,7 +132,7 @@ final class Switchboard {
 
     private @Nullable Object call(Object proxy, Method method, Object @Nullable [] arguments, boolean mayWait)
             throws Throwable {
-        Exclusive<byte[], byte[]> mine = transaction ? own : null;
+        Exclusive<byte[], byte[]> mine = own;
         switch (method.getName()) {
             case "async" -> {
                 return mine != null ? mine.async() : chosen(mayWait).async();
@@ -112,8 +157,9 @@ final class Switchboard {
     }
 
     private StatefulRedisConnection<byte[], byte[]> chosen(boolean mayWait) {
-        return mayWait && !pipelined
-                ? connections.patient(ByteArrayCodec.INSTANCE)
-                : connections.shared(ByteArrayCodec.INSTANCE);
+        if (pipeline != null) {
+            return pipeline;
+        }
+        return mayWait ? connections.patient(ByteArrayCodec.INSTANCE) : connections.shared(ByteArrayCodec.INSTANCE);
     }
 }

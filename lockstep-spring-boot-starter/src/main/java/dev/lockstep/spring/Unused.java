@@ -1,16 +1,24 @@
 package dev.lockstep.spring;
 
+import io.lettuce.core.ClientOptions;
+import io.lettuce.core.RedisURI;
+import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
+import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.core.env.Environment;
+import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
 
-/** The properties {@code spring.data.redis.*} that mean nothing to Lockstep, or something else. */
+/** The properties {@code spring.data.redis.*} and the options of Lettuce that mean nothing to Lockstep, or something else. */
 final class Unused {
 
     private static final Logger log = LoggerFactory.getLogger(Unused.class);
 
     private static final String PREFIX = "spring.data.redis.";
+    private static final String FAIL_FAST =
+            "To let one use of Redis fail fast, name the prefix of its keys, as in lockstep.key-timeout.[request_rate_limiter]=300ms";
     static final List<String> NAMES = List.of(
             "lettuce.pool.enabled",
             "lettuce.pool.max-active",
@@ -34,7 +42,7 @@ final class Unused {
     private Unused() {}
 
     /** Names those that are set, in one line each time an application starts. */
-    static void tell(Environment environment, LockstepProperties own) {
+    static void tell(Environment environment, LettuceClientConfiguration client, LockstepProperties own) {
         List<String> set = NAMES.stream()
                 .map(PREFIX::concat)
                 .filter(environment::containsProperty)
@@ -47,10 +55,44 @@ final class Unused {
         String timeout = PREFIX + "timeout";
         if (environment.containsProperty(timeout)) {
             log.info(
-                    "{}={} does not end calls, since a failover mostly takes longer: lockstep.timeout does, after {} ms",
+                    "{}={} does not end calls, since a failover mostly takes longer: lockstep.timeout does, after {} ms. {}",
                     timeout,
                     environment.getProperty(timeout),
-                    own.timeout().toMillis());
+                    own.timeout().toMillis(),
+                    FAIL_FAST);
         }
+        List<String> options = new ArrayList<>(
+                client.getClientOptions().map(Unused::failingFast).orElse(List.of()));
+        Duration ofProperty =
+                Binder.get(environment).bind(timeout, Duration.class).orElse(RedisURI.DEFAULT_TIMEOUT_DURATION);
+        Duration command = client.getCommandTimeout();
+        if (!command.equals(ofProperty) && !command.isZero() && command.compareTo(own.timeout()) < 0) {
+            options.add("commandTimeout");
+        }
+        if (!options.isEmpty()) {
+            log.warn(
+                    "These options of Lettuce end no call, since Lockstep waits out a failover for up to lockstep.timeout ({} ms): {}. {}",
+                    own.timeout().toMillis(),
+                    String.join(", ", options),
+                    FAIL_FAST);
+        }
+    }
+
+    private static List<String> failingFast(ClientOptions options) {
+        List<String> names = new ArrayList<>();
+        if (options.getDisconnectedBehavior() == ClientOptions.DisconnectedBehavior.REJECT_COMMANDS) {
+            names.add("disconnectedBehavior");
+        }
+        if (!options.isAutoReconnect()) {
+            names.add("autoReconnect");
+        }
+        if (options.getRequestQueueSize() != ClientOptions.DEFAULT_REQUEST_QUEUE_SIZE) {
+            names.add("requestQueueSize (use lockstep.held.calls)");
+        }
+        if (options.getTimeoutOptions().isTimeoutCommands()
+                && !options.getTimeoutOptions().isApplyConnectionTimeout()) {
+            names.add("timeoutOptions");
+        }
+        return names;
     }
 }
