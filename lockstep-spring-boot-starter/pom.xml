@@ -14,7 +14,7 @@
 
   <properties>
     <!-- The oldest release that the starter works with: what is compiled against it also runs on later ones, and an
-         application's own release of Spring Boot takes the place of this one. .ci/spring tests the others. -->
+         application's own release of Spring Boot takes the place of this one. .ci/spring-tests tests the others. -->
     <spring-boot.version>3.5.16</spring-boot.version>
     <!-- What that release brings. -->
     <lettuce.version>6.6.0.RELEASE</lettuce.version>
@@ -166,6 +166,12 @@
     <dependency>
       <groupId>com.mysql</groupId>
       <artifactId>mysql-connector-j</artifactId>
+      <scope>test</scope>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.commons</groupId>
+      <artifactId>commons-pool2</artifactId>
+      <version>2.12.1</version>
       <scope>test</scope>
     </dependency>
     <dependency>

@@ -1,18 +1,16 @@
 package dev.lockstep.spring;
 
-import java.nio.charset.StandardCharsets;
+import static dev.lockstep.spring.Calls.b;
+
 import java.time.Duration;
 import java.util.Arrays;
-import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
-import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Function;
 import java.util.stream.Collectors;
-import org.springframework.dao.DataAccessException;
+import org.junit.jupiter.api.function.ThrowingConsumer;
 import org.springframework.data.domain.Range;
 import org.springframework.data.geo.Circle;
 import org.springframework.data.geo.Distance;
@@ -34,7 +32,6 @@ import org.springframework.data.redis.core.RedisOperations;
 import org.springframework.data.redis.core.ScanOptions;
 import org.springframework.data.redis.core.SessionCallback;
 import org.springframework.data.redis.core.StringRedisTemplate;
-import org.springframework.data.redis.core.ZSetOperations.TypedTuple;
 import org.springframework.data.redis.core.query.SortQueryBuilder;
 import org.springframework.data.redis.core.script.RedisScript;
 
@@ -45,39 +42,8 @@ final class Operations {
 
     private Operations() {}
 
-    static Map<String, Function<StringRedisTemplate, Object>> all() {
-        return ALL;
-    }
-
-    /** The result as text that two runs can be compared by; of a refusal its type. */
-    static String run(Function<StringRedisTemplate, Object> operation, StringRedisTemplate template) {
-        try {
-            return text(operation.apply(template));
-        } catch (DataAccessException e) {
-            return e.getClass().getSimpleName();
-        }
-    }
-
-    private static String text(Object result) {
-        if (result instanceof byte[] bytes) {
-            return new String(bytes, StandardCharsets.ISO_8859_1);
-        }
-        if (result instanceof Set<?> set) {
-            return set.stream().map(Operations::text).sorted().toList().toString();
-        }
-        if (result instanceof Collection<?> list) {
-            return list.stream().map(Operations::text).toList().toString();
-        }
-        if (result instanceof TypedTuple<?> tuple) {
-            return tuple.getValue() + "=" + tuple.getScore();
-        }
-        if (result instanceof Map<?, ?> map) {
-            return map.entrySet().stream()
-                    .collect(
-                            Collectors.toMap(e -> text(e.getKey()), e -> text(e.getValue()), (a, b) -> b, TreeMap::new))
-                    .toString();
-        }
-        return String.valueOf(result);
+    static void addTo(Map<String, ThrowingConsumer<Calls>> all) {
+        ALL.forEach((name, operation) -> all.put(name, calls -> calls.see(() -> operation.apply(calls.template))));
     }
 
     private static void add(String name, Function<StringRedisTemplate, Object> operation) {
@@ -435,7 +401,7 @@ final class Operations {
                 "a script that fails",
                 t -> t.execute(RedisScript.of("return redis.call('NONSENSE')", String.class), List.of("a")));
         add("publish to nobody", t -> t.convertAndSend("news", "hello"));
-        add("any command", t -> text(t.execute(connection -> connection.execute("ECHO", b("hi")), true)));
+        add("any command", t -> t.execute(connection -> connection.execute("ECHO", b("hi")), true));
         add("ping", t -> t.execute(connection -> connection.ping(), true));
         add(
                 "select",
@@ -514,9 +480,5 @@ final class Operations {
                     }
                     return o.opsForValue().get("a");
                 })));
-    }
-
-    private static byte[] b(String text) {
-        return text.getBytes(StandardCharsets.UTF_8);
     }
 }
