@@ -65,12 +65,12 @@ final class CacheCalls {
         calls.see(() -> cache.retrieve("c", () -> CompletableFuture.completedFuture("loaded later"))
                 .join());
         calls.see(() -> cache.putIfAbsent("d", "put"));
-        // Spring Boot alone may return false for "not known", so only the effect is compared.
+        // This and invalidate may return false for "not known", so only their effects are compared.
         calls.run(() -> cache.evictIfPresent("d"));
         calls.see(() -> cache.get("d"));
         redis.opsForValue().set(cache.getName() + "::broken", "{");
         calls.see(() -> cache.get("broken"));
-        calls.see(cache::invalidate);
+        calls.run(cache::invalidate);
         written(() -> redis.keys(cache.getName() + "*").isEmpty());
         calls.see(() -> cache.get("b"));
     }

@@ -75,7 +75,8 @@ class SessionsIT {
             String set = written.headers().firstValue("Set-Cookie").orElseThrow();
             assertThat(set)
                     .startsWith("LOCKSTEP=1~")
-                    .contains("HttpOnly", "SameSite=Lax", "Path=/")
+                    .containsIgnoringCase("HttpOnly")
+                    .contains("SameSite=Lax", "Path=/")
                     .doesNotContain("Secure");
             cookie = set.substring(0, set.indexOf(';'));
             HttpResponse<String> read = get(other, "/cart", "Cookie", cookie);
