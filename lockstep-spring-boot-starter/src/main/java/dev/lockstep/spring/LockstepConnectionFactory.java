@@ -12,7 +12,6 @@ import io.lettuce.core.codec.RedisCodec;
 import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
 import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
@@ -40,6 +39,7 @@ public class LockstepConnectionFactory extends LettuceConnectionFactory {
     private static final ThreadLocal<@Nullable Duration> HURRY = new ThreadLocal<>();
 
     private final Lockstep lockstep;
+    private final Deployment deployment;
     private final LettuceConnectionFactory plain;
     private final Views views;
     private final Duration patience;
@@ -60,6 +60,7 @@ public class LockstepConnectionFactory extends LettuceConnectionFactory {
             LettuceConnectionFactory plain) {
         super(server(deployment, plain), client(deployment, plain));
         this.lockstep = lockstep;
+        this.deployment = deployment;
         this.plain = plain;
         this.views = views;
         this.patience = patience(deployment, plain);
@@ -101,6 +102,10 @@ public class LockstepConnectionFactory extends LettuceConnectionFactory {
         return lockstep;
     }
 
+    Deployment deployment() {
+        return deployment;
+    }
+
     /**
      * What the request that this thread works for has seen, here and in other processes; null if it works for none, or if {@code
      * lockstep.session.propagation} is not set.
@@ -132,7 +137,7 @@ public class LockstepConnectionFactory extends LettuceConnectionFactory {
     }
 
     private Connections connections(@Nullable RequestSession request) {
-        return request == null ? shared : Objects.requireNonNullElse(request.connections(this), shared);
+        return request == null ? shared : request.connections(this);
     }
 
     /** For the calls of one session; {@code fresh} says whether replicas may answer. */

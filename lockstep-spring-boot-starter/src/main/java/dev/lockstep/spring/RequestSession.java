@@ -76,9 +76,8 @@ final class RequestSession {
         return factory == of ? session() : null;
     }
 
-    @Nullable
     Connections connections(LockstepConnectionFactory of) {
-        return factory == of ? connections() : null;
+        return factory == of ? connections() : of.connections(of.lockstep().newJoinedSession(), false);
     }
 
     synchronized Session session() {
