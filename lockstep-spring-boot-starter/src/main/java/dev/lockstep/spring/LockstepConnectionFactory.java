@@ -13,7 +13,6 @@ import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
 import io.netty.util.concurrent.FastThreadLocalThread;
 import java.nio.ByteBuffer;
 import java.time.Duration;
-import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.function.Function;
@@ -41,6 +40,7 @@ public class LockstepConnectionFactory extends FactorySettings {
     private static final ThreadLocal<@Nullable Duration> HURRY = new ThreadLocal<>();
 
     private final Lockstep lockstep;
+    private final Deployment deployment;
     private final LettuceConnectionFactory plain;
     private final Views views;
     private final Duration patience;
@@ -62,6 +62,7 @@ public class LockstepConnectionFactory extends FactorySettings {
             LettuceConnectionFactory plain) {
         super(plain);
         this.lockstep = lockstep;
+        this.deployment = deployment;
         this.plain = plain;
         this.views = views;
         this.patience = patience(deployment, plain);
@@ -81,6 +82,10 @@ public class LockstepConnectionFactory extends FactorySettings {
     /** What all connections of this factory go over: for views, sessions and durability of your own. */
     public Lockstep lockstep() {
         return lockstep;
+    }
+
+    Deployment deployment() {
+        return deployment;
     }
 
     /**
@@ -114,7 +119,7 @@ public class LockstepConnectionFactory extends FactorySettings {
     }
 
     private Connections connections(@Nullable RequestSession request) {
-        return request == null ? shared : Objects.requireNonNullElse(request.connections(this), shared);
+        return request == null ? shared : request.connections(this);
     }
 
     /** For the calls of one session; {@code fresh} says whether replicas may answer. */
