@@ -220,6 +220,9 @@ final class Attempt implements RedisCommand<Object, Object, Object> {
 
     @Override
     public void complete() {
+        if (unreadable != null) {
+            return; // the link knows of this reply already
+        }
         boolean first = !settled;
         settled = true;
         link.replied(this, first);
@@ -231,8 +234,11 @@ final class Attempt implements RedisCommand<Object, Object, Object> {
             return false;
         }
         if (call != null && recording == null && isOfOutput(cause)) {
-            unreadable = cause; // Lettuce reads the rest of the reply, and then completes the attempt
-            return false;
+            // If Lettuce records latencies, its wrapper passes on no complete() after this.
+            unreadable = cause;
+            settled = true;
+            link.replied(this, true);
+            return true;
         }
         settled = true;
         link.failed(this);

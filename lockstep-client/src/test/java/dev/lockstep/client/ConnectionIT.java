@@ -14,6 +14,7 @@ import io.lettuce.core.ScriptOutputType;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 import io.lettuce.core.codec.StringCodec;
+import io.lettuce.core.resource.ClientResources;
 import io.lettuce.core.support.ConnectionPoolSupport;
 import io.netty.handler.codec.DecoderException;
 import io.netty.util.concurrent.FastThreadLocalThread;
@@ -60,6 +61,24 @@ class ConnectionIT {
 
     @Test
     void aReplyOfAnotherTypeThanItsOutputEndsTheCall() {
+        assertUnreadableRepliesEndTheirCalls(cache);
+    }
+
+    /** Lettuce then wraps each command, as in most applications with Spring Boot. */
+    @Test
+    void alsoIfLatenciesAreRecorded() {
+        ClientResources metered = ClientResources.builder()
+                .commandLatencyRecorder((local, remote, type, first, whole) -> {})
+                .build();
+        try (Lockstep client =
+                Lockstep.builder(REDIS.uri()).clientResources(metered).connect()) {
+            assertUnreadableRepliesEndTheirCalls(client);
+        } finally {
+            metered.shutdown(0, 1, SECONDS);
+        }
+    }
+
+    private static void assertUnreadableRepliesEndTheirCalls(Lockstep cache) {
         var calls = cache.primary().sync();
         long connection = calls.clientId();
         for (String script : List.of("return 1", "return {1, 'two', {3}}")) {

@@ -41,6 +41,11 @@ final class Connections {
         return in(patient, waiting, codec);
     }
 
+    /** The same for one caller, which may close it. */
+    StatefulRedisConnection<byte[], byte[]> ownPatient() {
+        return waiting.bytes().connection();
+    }
+
     /** For one pipeline, whose calls keep their order also around those that wait in the server. */
     StatefulRedisConnection<byte[], byte[]> pipeline() {
         StatefulRedisConnection<byte[], byte[]> own = view.bytes().connection();

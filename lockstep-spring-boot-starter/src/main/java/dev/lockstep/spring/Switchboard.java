@@ -9,6 +9,7 @@ import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
+import org.springframework.data.redis.RedisSystemException;
 
 /**
  * Which connection each call of one {@link LockstepConnection} takes: the one that all share, one for calls that wait in the
@@ -25,6 +26,8 @@ final class Switchboard {
     private @Nullable Exclusive<byte[], byte[]> own;
     private boolean transaction;
     private boolean selected;
+    private volatile boolean closed;
+    private volatile @Nullable StatefulRedisConnection<byte[], byte[]> waiting;
     private @Nullable StatefulRedisConnection<byte[], byte[]> pipeline;
 
     /** @param mustShare the factory's shareNativeConnection, with which Spring Data refuses SELECT */
@@ -106,7 +109,7 @@ final class Switchboard {
         } catch (RedisException lost) {
             // Each call tells what became of it when the pipeline is closed.
         } finally {
-            close();
+            closeOwn();
         }
     }
 
@@ -114,7 +117,16 @@ final class Switchboard {
         return transaction;
     }
 
-    void close() {
+    /** Also from another thread, to stop a call that waits in the server. */
+    synchronized void close() {
+        if (!closed && waiting != null) {
+            waiting.close();
+        }
+        closed = true;
+        closeOwn();
+    }
+
+    private void closeOwn() {
         Exclusive<byte[], byte[]> used = own;
         own = null;
         if (used != null) {
@@ -157,9 +169,18 @@ final class Switchboard {
     }
 
     private StatefulRedisConnection<byte[], byte[]> chosen(boolean mayWait) {
+        if (closed && !mustShare) { // as Spring Data; a call after SELECT would reach another database
+            throw new RedisSystemException("Connection is closed", null);
+        }
         if (pipeline != null) {
             return pipeline;
         }
-        return mayWait ? connections.patient(ByteArrayCodec.INSTANCE) : connections.shared(ByteArrayCodec.INSTANCE);
+        if (!mayWait) {
+            return connections.shared(ByteArrayCodec.INSTANCE);
+        }
+        if (waiting == null) {
+            waiting = connections.ownPatient();
+        }
+        return waiting;
     }
 }

@@ -118,6 +118,22 @@ class FactoryExchangeIT {
     }
 
     @Test
+    void closingAConnectionStopsItsConsumer() {
+        Applications.runner(REDIS).run(application -> {
+            var connection = application.getBean(LettuceConnectionFactory.class).getConnection();
+            var job = CompletableFuture.runAsync(() -> connection.listCommands().bLPop(0, new byte[] {'q'}));
+            await().until(() ->
+                    String.valueOf(REDIS.primary().command("CLIENT", "LIST")).contains("cmd=blpop"));
+
+            connection.close();
+
+            assertThatThrownBy(() -> job.get(20, TimeUnit.SECONDS)).hasCauseInstanceOf(DataAccessException.class);
+            await().until(() ->
+                    !String.valueOf(REDIS.primary().command("CLIENT", "LIST")).contains("cmd=blpop"));
+        });
+    }
+
+    @Test
     void oneUseOfRedisFailsFast(CapturedOutput log) {
         try (LocalDeployment redis = LocalRedis.standalone().start()) {
             Applications.runner(redis)

@@ -17,6 +17,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.springframework.beans.BeanUtils;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.data.redis.connection.ReactiveRedisConnectionFactory;
 import org.springframework.data.redis.connection.RedisConnection;
 import org.springframework.data.redis.connection.RedisStaticMasterReplicaConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
@@ -76,7 +77,9 @@ class FactorySettingsIT {
                             assertThatThrownBy(() -> reactive.get("key").block())
                                     .hasMessageContaining("Lockstep is closed");
                             if (factory.isClusterAware()) {
-                                assertThatThrownBy(factory::getReactiveClusterConnection)
+                                assertThatThrownBy(
+                                                ((ReactiveRedisConnectionFactory) factory)
+                                                        ::getReactiveClusterConnection)
                                         .hasMessageContaining("plain()");
                             }
                         });
