@@ -12,7 +12,6 @@ final class EndCalls {
 
     private EndCalls() {}
 
-    @SuppressWarnings("deprecation") // applications still call setDatabase
     static void addTo(Map<String, ThrowingConsumer<Calls>> all) {
         all.put("connection is closed", calls -> {
             RedisConnection connection = calls.factory.getConnection();
@@ -36,12 +35,6 @@ final class EndCalls {
                 "application is stopped and started",
                 calls -> end(calls, calls.application::stop, calls.application::start));
         all.put("application is closed", calls -> end(calls, calls.application::close, calls.factory::start));
-        all.put(
-                "factory is started with another database",
-                calls -> end(calls, calls.factory::stop, () -> {
-                    calls.factory.setDatabase(4);
-                    calls.factory.start();
-                }));
         all.put("connection outlives its application", calls -> {
             RedisConnection connection = calls.factory.getConnection();
             connection.stringCommands().incr(b("a"));

@@ -49,10 +49,6 @@ class SpringDataIT {
             "discard without multi", List.of("InvalidDataAccessApiUsageException", "false", "1"),
             "connection outlives its application", List.of("RedisConnectionFailureException", "done"));
 
-    /** Lockstep shares its connections even if the factory is told not to. */
-    private static final Map<String, List<String>> LESS_WITH_A_POOL =
-            Map.of("select", List.of("InvalidDataAccessApiUsageException"));
-
     /** Where Spring Data's connection to a cluster refuses what Lockstep does. */
     private static final Map<String, List<String>> MORE_ON_A_CLUSTER = Map.of(
             "watch that fails", List.of("[2, true, 2]"),
@@ -88,7 +84,7 @@ class SpringDataIT {
 
     @TestFactory
     Stream<DynamicTest> withAPool() {
-        return compared(sentinel, POOLED, LESS_WITH_A_POOL);
+        return compared(sentinel, POOLED, Map.of());
     }
 
     private Stream<DynamicTest> compared(LocalDeployment servers, String factory, Map<String, List<String>> different) {
