@@ -144,7 +144,8 @@ class PropertiesTest {
 
         RedisStaticMasterReplicaConfiguration nodes = new RedisStaticMasterReplicaConfiguration("10.0.0.1", 6380);
         nodes.addNode("10.0.0.2", 6380);
-        assertThat(deployment(nodes).seeds()).containsExactly(new NodeAddress("10.0.0.1", 6380));
+        assertThat(deployment(nodes).seeds())
+                .containsExactly(new NodeAddress("10.0.0.1", 6380), new NodeAddress("10.0.0.2", 6380));
 
         assertThat(deployment(new RedisStandaloneConfiguration("10.0.0.1", 6381))
                         .seeds())
