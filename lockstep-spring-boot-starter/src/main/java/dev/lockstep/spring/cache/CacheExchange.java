@@ -12,6 +12,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
 import org.springframework.beans.factory.config.BeanPostProcessor;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.data.redis.cache.RedisCacheManager;
@@ -20,7 +21,7 @@ import org.springframework.data.redis.cache.RedisCacheManager;
  * Puts {@link LockstepCaches} in the place of the caches that Spring Boot sets up in Redis, with all that was set for them by
  * properties and beans. What an application sets up by itself stays.
  */
-final class CacheExchange implements BeanPostProcessor, AutoCloseable {
+final class CacheExchange implements BeanPostProcessor, BeanFactoryPostProcessor, AutoCloseable {
 
     private static final Logger log = LoggerFactory.getLogger(CacheExchange.class);
 
@@ -28,6 +29,9 @@ final class CacheExchange implements BeanPostProcessor, AutoCloseable {
     private final ObjectProvider<LockstepProperties> client;
     private final ObjectProvider<LockstepCacheProperties> properties;
     private final List<LockstepCaches> made = new CopyOnWriteArrayList<>();
+    private volatile String obstacle =
+            "a post-processor needed or replaced the CacheManager before Lockstep saw it. Let it take an"
+                    + " ObjectProvider<CacheManager>";
 
     CacheExchange(
             ConfigurableListableBeanFactory beans,
@@ -36,6 +40,17 @@ final class CacheExchange implements BeanPostProcessor, AutoCloseable {
         this.beans = beans;
         this.client = client;
         this.properties = properties;
+    }
+
+    /** Spring would add it only after it has made other post-processors, and these may need the caches. */
+    @Override
+    public void postProcessBeanFactory(ConfigurableListableBeanFactory factory) {
+        factory.addBeanPostProcessor(this);
+    }
+
+    /** Why Spring Boot's caches in Redis were not exchanged, if they were not. */
+    String obstacle() {
+        return obstacle;
     }
 
     /** All that were made: one, if any. */
@@ -57,6 +72,7 @@ final class CacheExchange implements BeanPostProcessor, AutoCloseable {
             made.add(caches);
             return caches;
         } catch (IllegalStateException e) {
+            obstacle = String.valueOf(e.getMessage());
             log.warn(
                     "Caches stay as Spring Boot makes them, without near caches, and fail while Redis is away: {}",
                     e.getMessage());
@@ -64,7 +80,7 @@ final class CacheExchange implements BeanPostProcessor, AutoCloseable {
         }
     }
 
-    private boolean isOfSpringBoot(String name) {
+    boolean isOfSpringBoot(String name) {
         String maker = beans.containsBeanDefinition(name)
                 ? beans.getBeanDefinition(name).getFactoryBeanName()
                 : null;
@@ -75,14 +91,15 @@ final class CacheExchange implements BeanPostProcessor, AutoCloseable {
         WriterParts parts = WriterParts.of(SpringsOwn.writer(springs));
         if (!(parts.factory() instanceof LockstepConnectionFactory factory)) {
             throw new IllegalStateException("they are not over Lockstep, but a "
-                    + parts.factory().getClass().getSimpleName());
+                    + parts.factory().getClass().getSimpleName()
+                    + ". Give them a LettuceConnectionFactory that is a bean");
         }
         Duration patience = own.caching().onFailure() == OnFailure.FAIL ? null : patience(own);
         Outages outages = new Outages(factory, patience);
         Loads loads = new Loads(new Claims(within(patience, factory.lockstep().primary()), UUID.randomUUID()));
         return new LockstepCaches(
                 springs,
-                new LockstepCache.Common(factory, parts.writer(), parts.statistics(), outages, loads),
+                new LockstepCache.Common(factory, parts.writer(), parts.statistics(), parts.clearing(), outages, loads),
                 within(patience, factory.lockstep().session()),
                 own.nearCache(),
                 beans.getBeanProvider(NamedCaches.class));

@@ -3,13 +3,17 @@ package dev.lockstep.spring.cache;
 import dev.lockstep.client.Session;
 import dev.lockstep.client.Tracked;
 import dev.lockstep.spring.LockstepConnectionFactory;
+import dev.lockstep.spring.cache.WriterParts.Clearing;
 import java.nio.ByteBuffer;
 import java.time.Duration;
+import java.util.Arrays;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
+import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
+import org.springframework.core.NestedExceptionUtils;
 import org.springframework.data.redis.cache.CacheStatisticsCollector;
 import org.springframework.data.redis.cache.RedisCache;
 import org.springframework.data.redis.cache.RedisCacheConfiguration;
@@ -35,6 +39,7 @@ final class LockstepCache extends RedisCache {
             LockstepConnectionFactory factory,
             RedisCacheWriter writer,
             CacheStatisticsCollector statistics,
+            Clearing clearing,
             Outages outages,
             Loads loads) {}
 
@@ -310,7 +315,7 @@ final class LockstepCache extends RedisCache {
         forgetAll();
     }
 
-    private void forgetAll() {
+    void forgetAll() {
         if (near != null) {
             near.forgetAll();
         }
@@ -318,7 +323,53 @@ final class LockstepCache extends RedisCache {
 
     /** Removes all entries in Redis. */
     void removeAll() {
-        super.clear();
+        if (common.clearing() != Clearing.DEFAULT) {
+            super.clear();
+            return;
+        }
+        BooleanSupplier removal = removal();
+        boolean done;
+        do {
+            done = removal.getAsBoolean();
+        } while (!done);
+    }
+
+    /** The same in steps: each call makes one, and says whether it was the last. A step that has failed can be repeated. */
+    BooleanSupplier removal() {
+        Sweep sweep = new Sweep(
+                common.factory(), nameOf("*"), count -> common.statistics().incDeletesBy(getName(), count));
+        return () -> {
+            if (common.clearing() != Clearing.OWN) {
+                try {
+                    return sweep.step();
+                } catch (RuntimeException e) {
+                    if (!isForbidden(e)) {
+                        throw translated(e);
+                    }
+                }
+            }
+            super.clear();
+            return true;
+        };
+    }
+
+    /** The servers' user may have the rights for Spring's commands only. */
+    private static boolean isForbidden(RuntimeException failure) {
+        String answer = String.valueOf(
+                NestedExceptionUtils.getMostSpecificCause(failure).getMessage());
+        return answer.contains("NOPERM") || answer.contains("ERR unknown command");
+    }
+
+    /** Whether this name in Redis begins as those of all its entries do. */
+    boolean mayHave(byte[] name) {
+        byte[] one = nameOf("a");
+        int prefix = Math.max(0, Arrays.mismatch(one, nameOf("bb")));
+        return name.length >= prefix && Arrays.equals(one, 0, prefix, name, 0, prefix);
+    }
+
+    /** Without one, emptying it empties the whole database. */
+    boolean hasPrefix() {
+        return !createCacheKey("").isEmpty();
     }
 
     /** This JVM need not wait for the news of its own change. */

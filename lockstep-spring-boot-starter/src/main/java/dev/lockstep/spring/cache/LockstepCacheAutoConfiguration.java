@@ -10,6 +10,8 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
 import org.springframework.context.annotation.Bean;
 import org.springframework.context.annotation.Configuration;
+import org.springframework.context.annotation.Lazy;
+import org.springframework.core.env.Environment;
 
 /** Spring Cache in Redis, with near caches and without failures, as {@code spring.cache.*} and {@code lockstep.*} say. */
 @AutoConfiguration(after = LockstepAutoConfiguration.class)
@@ -23,6 +25,16 @@ public class LockstepCacheAutoConfiguration {
             ObjectProvider<LockstepProperties> client,
             ObjectProvider<LockstepCacheProperties> properties) {
         return new CacheExchange(beans, client, properties);
+    }
+
+    @Bean
+    @Lazy(false)
+    static IdleSettings lockstepIdleCacheSettings(
+            ConfigurableListableBeanFactory beans,
+            Environment environment,
+            CacheExchange exchange,
+            LockstepCacheProperties properties) {
+        return new IdleSettings(beans, environment, exchange, properties);
     }
 
     /** Counters for monitoring, beside those of Spring Boot. */

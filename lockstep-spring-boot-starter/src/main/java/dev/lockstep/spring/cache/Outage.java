@@ -3,15 +3,17 @@ package dev.lockstep.spring.cache;
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.lockstep.spring.LockstepConnectionFactory;
 import java.nio.ByteBuffer;
-import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
-import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 import org.springframework.data.redis.connection.RedisConnection;
 
 /** What has to be removed from a shard before anybody here reads from it again. Thread-safe. */
 final class Outage {
+
+    private static final Logger log = LoggerFactory.getLogger(Outage.class);
 
     /** Beyond it a cache is emptied as a whole. */
     private static final int MOST = 100_000;
@@ -19,81 +21,93 @@ final class Outage {
     private static final int REMOVED_TOGETHER = 500;
 
     private final LockstepConnectionFactory factory;
-    private final byte @Nullable [] probe;
+    private final byte[] probe;
+    private final Emptyings emptyings;
 
-    /** Keys, and whole caches. */
     @GuardedBy("this")
-    private final Set<Object> changed = new LinkedHashSet<>();
+    private final Set<ByteBuffer> changed = new LinkedHashSet<>();
+
+    /** The caches whose keys found no room. */
+    @GuardedBy("this")
+    private final Set<LockstepCache> overflown = new LinkedHashSet<>();
 
     @GuardedBy("this")
     private boolean over;
 
-    /** @param probe a key whose shard is back once it can be read; null if there is none */
-    Outage(LockstepConnectionFactory factory, byte @Nullable [] probe) {
+    private volatile boolean takesWrites;
+
+    /** @param probe a key whose shard is back once it can be read */
+    Outage(LockstepConnectionFactory factory, byte[] probe, Emptyings emptyings) {
         this.factory = factory;
         this.probe = probe;
+        this.emptyings = emptyings;
     }
 
     /** The key will be removed; false if it is too late to ask for that. */
     synchronized boolean note(LockstepCache cache, byte[] key) {
-        return noteAny(changed.size() < MOST ? ByteBuffer.wrap(key) : cache);
+        ByteBuffer name = ByteBuffer.wrap(key);
+        if (over || changed.contains(name)) {
+            return !over;
+        }
+        if (changed.size() < MOST) {
+            changed.add(name);
+        } else if (overflown.add(cache) && !cache.hasPrefix()) {
+            log.warn(
+                    "More than {} entries have changed while Redis was away, and the cache {} may show old values until they expire."
+                            + " It has no key prefix, so emptying it would empty the database. Set spring.cache.redis.use-key-prefix=true",
+                    MOST,
+                    cache.getName());
+        }
+        return true;
     }
 
-    /** All of a cache will be removed; false if it is too late to ask for that. */
-    synchronized boolean note(LockstepCache cache) {
-        return noteAny(cache);
+    /** Whether the repair is under way. Changes then go to the shard: noting them would keep a busy cache's repair from ending. */
+    boolean takesWrites() {
+        return takesWrites;
     }
 
-    @GuardedBy("this")
-    private boolean noteAny(Object what) {
-        if (!over) {
-            changed.add(what);
+    /**
+     * Removes it all. Fails if the shard cannot be reached, and may then be called again.
+     *
+     * @param relapse runs if changes have gone to the shard, and are noted again from now on
+     */
+    void repair(Runnable relapse) {
+        try (RedisConnection connection = factory.getConnection()) {
+            connection.stringCommands().get(probe);
+            for (List<ByteBuffer> some = take(); !some.isEmpty(); some = take()) {
+                try {
+                    connection
+                            .keyCommands()
+                            .del(some.stream().map(Outage::bytes).toArray(byte[][]::new));
+                    takesWrites = true;
+                } catch (RuntimeException e) {
+                    if (takesWrites) {
+                        takesWrites = false;
+                        relapse.run();
+                    }
+                    giveBack(some);
+                    throw e;
+                }
+            }
         }
-        return !over;
     }
 
-    /** Removes it all. Fails if the shard cannot be reached, and may then be called again. */
-    void repair() {
-        if (probe != null) {
-            try (RedisConnection connection = factory.getConnection()) {
-                connection.stringCommands().get(probe);
-            }
-        }
-        for (List<Object> some = take(); !some.isEmpty(); some = take()) {
-            try {
-                remove(some);
-            } catch (RuntimeException e) {
-                giveBack(some);
-                throw e;
-            }
-        }
-    }
-
-    private void remove(List<Object> some) {
-        List<byte[]> keys = new ArrayList<>();
-        for (Object one : some) {
-            if (one instanceof LockstepCache cache) {
-                cache.removeAll();
-            } else {
-                keys.add(((ByteBuffer) one).array());
-            }
-        }
-        if (!keys.isEmpty()) {
-            try (RedisConnection connection = factory.getConnection()) {
-                connection.keyCommands().del(keys.toArray(byte[][]::new));
-            }
-        }
+    @SuppressWarnings("ByteBufferBackingArray") // each wraps a whole array
+    private static byte[] bytes(ByteBuffer name) {
+        return name.array();
     }
 
     /** What is noted from now on is noted anew, and so will be removed once more. With nothing left it is over. */
-    private synchronized List<Object> take() {
-        List<Object> some = changed.stream().limit(REMOVED_TOGETHER).toList();
+    private synchronized List<ByteBuffer> take() {
+        overflown.stream().filter(LockstepCache::hasPrefix).forEach(emptyings::add);
+        overflown.clear();
+        List<ByteBuffer> some = changed.stream().limit(REMOVED_TOGETHER).toList();
         some.forEach(changed::remove);
         over = some.isEmpty();
         return some;
     }
 
-    private synchronized void giveBack(List<Object> some) {
+    private synchronized void giveBack(List<ByteBuffer> some) {
         changed.addAll(some);
     }
 

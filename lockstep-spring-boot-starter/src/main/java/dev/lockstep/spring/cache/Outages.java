@@ -43,12 +43,14 @@ final class Outages implements AutoCloseable {
     private final Map<String, Outage> byShard = new ConcurrentHashMap<>();
     private final AtomicInteger begun = new AtomicInteger();
     private final LongAdder bypassed = new LongAdder();
+    private final Emptyings emptyings;
     private volatile boolean closed;
 
     /** @param patience how long a read waits for a shard before the value is loaded; null if calls fail instead */
     Outages(LockstepConnectionFactory factory, @Nullable Duration patience) {
         this.factory = factory;
         this.patience = patience;
+        this.emptyings = new Emptyings(factory);
     }
 
     /** Reads that were answered as if there was nothing, since nobody could be asked. */
@@ -58,7 +60,7 @@ final class Outages implements AutoCloseable {
 
     /** Whether a read of this key has to do without Redis now. It is counted. */
     boolean bypasses(byte[] key) {
-        if (outageOf(key) == null) {
+        if (!isAway(key)) {
             return false;
         }
         bypassed.increment();
@@ -66,7 +68,7 @@ final class Outages implements AutoCloseable {
     }
 
     boolean isAway(byte[] key) {
-        return outageOf(key) != null;
+        return outageOf(key) != null || emptyings.cover(key);
     }
 
     private @Nullable Outage outageOf(byte[] key) {
@@ -112,7 +114,7 @@ final class Outages implements AutoCloseable {
             throw failure;
         }
         bypassed.increment();
-        begin(shardOf(key), key, failure);
+        begin(key, failure);
     }
 
     /** Changes a key of a cache, or notes that it has to be removed. */
@@ -122,7 +124,11 @@ final class Outages implements AutoCloseable {
             return;
         }
         try {
-            change.run();
+            if (emptyings.cover(key)) {
+                hurried(change); // no read has found out whether the shard is there
+            } else {
+                change.run();
+            }
             if (begun.get() != before && !noted(cache, key)) {
                 cache.remove(key);
             }
@@ -136,23 +142,26 @@ final class Outages implements AutoCloseable {
         if (patience == null || !isOutage(failure)) {
             throw failure;
         }
-        while (!noted(cache, key) && !closed) {
-            begin(shardOf(key), key, failure);
+        Outage outage = outageOf(key);
+        while ((outage == null || !outage.note(cache, key)) && !closed) {
+            outage = begin(key, failure);
         }
     }
 
     /** As {@link #write}, for a value that was loaded: nobody waits for longer than for a read. */
     void fill(LockstepCache cache, byte[] key, Runnable change) {
-        write(cache, key, () -> {
-            if (patience == null) {
+        write(cache, key, () -> hurried(change));
+    }
+
+    private void hurried(Runnable change) {
+        if (patience == null) {
+            change.run();
+        } else {
+            LockstepConnectionFactory.within(patience, () -> {
                 change.run();
-            } else {
-                LockstepConnectionFactory.within(patience, () -> {
-                    change.run();
-                    return null;
-                });
-            }
-        });
+                return null;
+            });
+        }
     }
 
     /** As {@link #write}, for a change that nobody waits for here. */
@@ -161,8 +170,11 @@ final class Outages implements AutoCloseable {
         if (noted(cache, key)) {
             return CompletableFuture.completedFuture(null);
         }
-        return change.get()
-                .exceptionally(failure -> {
+        CompletableFuture<Void> changed = change.get();
+        if (patience != null && emptyings.cover(key)) {
+            changed = changed.copy().orTimeout(patience.toMillis(), TimeUnit.MILLISECONDS);
+        }
+        return changed.exceptionally(failure -> {
                     writeFailed(cache, key, runtime(failure));
                     return null;
                 })
@@ -179,15 +191,18 @@ final class Outages implements AutoCloseable {
         return cause instanceof RuntimeException known ? known : new CompletionException(cause);
     }
 
+    /** Whether the key will be removed, in place of a change. */
     private boolean noted(LockstepCache cache, byte[] key) {
         Outage outage = outageOf(key);
-        return outage != null && outage.note(cache, key);
+        if (outage == null || outage.takesWrites()) {
+            return false;
+        }
+        return outage.note(cache, key);
     }
 
     /** Empties a cache now, or as soon as all shards can be reached. */
     void empty(LockstepCache cache) {
-        RuntimeException failure = null;
-        if (byShard.isEmpty()) {
+        if (byShard.isEmpty() && !emptyings.has(cache)) {
             try {
                 cache.removeAll();
                 return;
@@ -195,30 +210,30 @@ final class Outages implements AutoCloseable {
                 if (patience == null || !isOutage(e)) {
                     throw e;
                 }
-                failure = e;
+                log.warn(
+                        "The cache {} does without Redis until it can be emptied; its values are loaded. {}",
+                        cache.getName(),
+                        NestedExceptionUtils.getMostSpecificCause(e).getMessage());
             }
         }
-        Outage outage = byShard.get(ALL);
-        while ((outage == null || !outage.note(cache)) && !closed) {
-            begin(ALL, null, failure);
-            outage = byShard.get(ALL);
-        }
+        emptyings.add(cache);
     }
 
-    /** @param probe a key that can be read again when it is over; null if there is none */
-    private void begin(String shard, byte @Nullable [] probe, @Nullable RuntimeException failure) {
-        Outage outage = new Outage(factory, probe);
-        if (byShard.putIfAbsent(shard, outage) != null) {
-            return;
+    /** The outage of the key's shard, which begins now if there is none. */
+    private Outage begin(byte[] key, RuntimeException failure) {
+        String shard = shardOf(key);
+        Outage outage = new Outage(factory, key, emptyings);
+        Outage earlier = byShard.putIfAbsent(shard, outage);
+        if (earlier != null) {
+            return earlier;
         }
         begun.incrementAndGet();
-        if (failure != null) {
-            log.warn(
-                    "Caches do without {} until it can be reached; their values are loaded. {}",
-                    shard.equals(ALL) ? "Redis" : "shard " + shard + " of Redis",
-                    NestedExceptionUtils.getMostSpecificCause(failure).getMessage());
-        }
+        log.warn(
+                "Caches do without {} until it can be reached; their values are loaded. {}",
+                shard.equals(ALL) ? "Redis" : "shard " + shard + " of Redis",
+                NestedExceptionUtils.getMostSpecificCause(failure).getMessage());
         endLater(shard, outage);
+        return outage;
     }
 
     private void endLater(String shard, Outage outage) {
@@ -226,16 +241,13 @@ final class Outages implements AutoCloseable {
     }
 
     private void end(String shard, Outage outage) {
-        if (closed || patience == null) {
+        if (closed) {
             return;
         }
         try {
-            LockstepConnectionFactory.within(patience, () -> {
-                outage.repair();
-                return null;
-            });
+            outage.repair(begun::incrementAndGet);
         } catch (RuntimeException e) {
-            if (isOutage(e)) {
+            if (isOutage(e) || closed || !factory.isRunning()) { // a stopped application may be started again
                 endLater(shard, outage);
                 return;
             }
@@ -258,7 +270,7 @@ final class Outages implements AutoCloseable {
     }
 
     /** Whether nobody has answered, as opposed to an answer that is an error. */
-    private static boolean isOutage(Throwable failure) {
+    static boolean isOutage(Throwable failure) {
         for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
             if (cause instanceof RefusedException) {
                 return false;
@@ -278,5 +290,12 @@ final class Outages implements AutoCloseable {
     @Override
     public void close() {
         closed = true;
+        emptyings.close();
+        List<String> left = emptyings.names();
+        if (!left.isEmpty()) {
+            log.warn(
+                    "The application ends before it could empty the caches {}. Clear them again when Redis is back",
+                    left);
+        }
     }
 }

@@ -4,6 +4,7 @@ import java.lang.reflect.Constructor;
 import java.lang.reflect.Field;
 import java.time.Duration;
 import org.springframework.beans.BeanUtils;
+import org.springframework.data.redis.cache.BatchStrategies;
 import org.springframework.data.redis.cache.BatchStrategy;
 import org.springframework.data.redis.cache.CacheStatisticsCollector;
 import org.springframework.data.redis.cache.RedisCacheWriter;
@@ -16,23 +17,38 @@ import org.springframework.util.ReflectionUtils;
  * @param factory the servers that it writes to
  * @param statistics where it counts
  * @param writer the same, but that each call returns when the server has answered
+ * @param clearing how it empties a cache
  */
-record WriterParts(RedisConnectionFactory factory, CacheStatisticsCollector statistics, RedisCacheWriter writer) {
+record WriterParts(
+        RedisConnectionFactory factory,
+        CacheStatisticsCollector statistics,
+        RedisCacheWriter writer,
+        Clearing clearing) {
     /* Since Spring Data 4 it returns earlier if nobody has asked it not to, and then nobody learns that a write has failed. How it
      * was made cannot be asked of it, nor can it be made so with the release of Spring Data that this is compiled against. */
 
     private static final String ASYNCHRONOUS = "asynchronousWrites";
 
+    /** How a writer empties a cache. */
+    enum Clearing {
+        /** By KEYS, which holds up the server: a {@link Sweep} takes its place. */
+        DEFAULT,
+        /** By Spring's SCAN, or under a lock. A sweep removes the same entries, and takes over after an outage. */
+        CHOSEN,
+        /** By the application's own code, which may spare entries. Nothing takes its place. */
+        OWN
+    }
+
     /** @throws IllegalStateException if it is not made of that, with the reason */
     static WriterParts of(RedisCacheWriter writer) {
         if (!writer.getClass().getName().equals("org.springframework.data.redis.cache.DefaultRedisCacheWriter")) {
             throw new IllegalStateException("they are written by the application's own "
-                    + writer.getClass().getName());
+                    + writer.getClass().getName() + ". Use a writer that RedisCacheWriter makes");
         }
         RedisConnectionFactory factory = part(writer, "connectionFactory", RedisConnectionFactory.class);
         CacheStatisticsCollector statistics = part(writer, "statistics", CacheStatisticsCollector.class);
         if (ReflectionUtils.findField(writer.getClass(), ASYNCHRONOUS) == null) {
-            return new WriterParts(factory, statistics, writer);
+            return new WriterParts(factory, statistics, writer, clearing(writer));
         }
         try {
             Constructor<? extends RedisCacheWriter> constructor = writer.getClass()
@@ -51,10 +67,19 @@ record WriterParts(RedisConnectionFactory factory, CacheStatisticsCollector stat
                     statistics,
                     part(writer, "batchStrategy", BatchStrategy.class),
                     false);
-            return new WriterParts(factory, statistics, waiting);
+            return new WriterParts(factory, statistics, waiting, clearing(writer));
         } catch (NoSuchMethodException e) {
             throw unknown("a constructor");
         }
+    }
+
+    private static Clearing clearing(RedisCacheWriter writer) {
+        Class<?> strategy = part(writer, "batchStrategy", BatchStrategy.class).getClass();
+        if (strategy.getEnclosingClass() != BatchStrategies.class) {
+            return Clearing.OWN;
+        }
+        boolean locks = part(writer, "sleepTime", Duration.class).compareTo(Duration.ZERO) > 0;
+        return strategy == BatchStrategies.keys().getClass() && !locks ? Clearing.DEFAULT : Clearing.CHOSEN;
     }
 
     private static <T> T part(RedisCacheWriter writer, String name, Class<T> type) {

@@ -1,0 +1,234 @@
+package dev.lockstep.spring.cache;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import dev.lockstep.client.Lockstep;
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalServer;
+import io.lettuce.core.api.sync.RedisCommands;
+import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.BooleanSupplier;
+import java.util.stream.IntStream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.cache.Cache;
+import org.springframework.cache.CacheManager;
+import org.springframework.context.ApplicationContext;
+import org.springframework.dao.QueryTimeoutException;
+import org.springframework.data.redis.cache.BatchStrategy;
+import org.springframework.data.redis.cache.RedisCacheManager;
+import org.springframework.data.redis.cache.RedisCacheWriter;
+import org.springframework.data.redis.connection.RedisConnectionFactory;
+
+/** Caches are emptied in steps that outlast outages, and nothing else is removed. */
+@Execution(ExecutionMode.SAME_THREAD)
+@Tag("long")
+class EmptyingIT {
+
+    private static final Duration SOON = Duration.ofSeconds(60);
+
+    private static ApplicationContextRunner shop(LocalDeployment servers) {
+        return CachesIT.shop(servers, "lockstep.caching.timeout=500ms", "lockstep.timeout=2s");
+    }
+
+    private static Cache cache(ApplicationContext application, String name) {
+        return application.getBean(CacheManager.class).getCache(name);
+    }
+
+    /** Waits for longer than the application does. */
+    private static RedisCommands<String, String> redis(ApplicationContext application) {
+        return application.getBean(Lockstep.class).primary().within(SOON).sync();
+    }
+
+    private static void fill(ApplicationContext application, String prefix, int thousands) {
+        for (int i = 0; i < thousands; i++) {
+            Map<String, String> entries = new LinkedHashMap<>();
+            for (int j = 0; j < 1000; j++) {
+                entries.put(prefix + "{" + i + "}" + j, "old");
+            }
+            redis(application).mset(entries);
+        }
+    }
+
+    private static void awaitUse(Cache cache) {
+        await().atMost(SOON).until(() -> {
+            cache.put("probe", "new");
+            return cache.get("probe") != null;
+        });
+        cache.evict("probe");
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    void aLargeCacheIsEmptiedWithoutKeysAlsoAfterAnOutage(boolean cluster) {
+        try (LocalDeployment servers =
+                (cluster ? LocalRedis.cluster().replicas(0).nodeTimeout(SOON) : LocalRedis.standalone()).start()) {
+            shop(servers).run(application -> {
+                Cache prices = cache(application, "p[ab]*?\\");
+                List<LocalServer> primaries = servers.primaries();
+                redis(application).set("pa-other::1", "matches the name as a pattern");
+                for (boolean away : List.of(false, true)) {
+                    fill(application, prices.getName() + "::", 20);
+                    if (away) {
+                        primaries.get(0).pause();
+                        prices.clear();
+                        assertThat(prices.get("{1}1")).isNull();
+                        primaries.get(0).resume();
+                    } else {
+                        prices.clear();
+                    }
+                    awaitUse(prices);
+                    assertThat(redis(application).dbsize()).isOne();
+                    assertThat(redis(application).exists("pa-other::1")).isOne();
+                }
+                assertThat(primaries).allMatch(primary -> primary.calls("KEYS") == 0);
+            });
+        }
+    }
+
+    @Test
+    void aRemovalGoesOnAfterAPause() {
+        try (LocalDeployment servers = LocalRedis.standalone().start()) {
+            shop(servers).run(application -> {
+                LocalServer server = servers.primary();
+                fill(application, "other::", 19);
+                fill(application, "prices::", 1);
+                BooleanSupplier removal = ((LockstepCache) cache(application, "prices")).removal();
+                for (int i = 0; i < 15; i++) {
+                    assertThat(removal.getAsBoolean()).isFalse();
+                }
+                server.pause();
+                assertThatThrownBy(removal::getAsBoolean).matches(Outages::isOutage);
+                assertThatThrownBy(removal::getAsBoolean).matches(Outages::isOutage);
+                server.resume();
+                await().atMost(SOON).ignoreExceptions().until(removal::getAsBoolean);
+                assertThat(redis(application).dbsize()).isEqualTo(19_000);
+                assertThat(server.calls("SCAN")).isLessThan(30);
+            });
+        }
+    }
+
+    @Test
+    void aRemovalBeginsAgainOnANewPrimary() {
+        try (LocalDeployment servers = LocalRedis.sentinel().start()) {
+            shop(servers).run(application -> {
+                fill(application, "prices::", 10);
+                await().atMost(SOON)
+                        .until(() -> servers.replicas().stream()
+                                .allMatch(replica -> "10000".equals("" + replica.command("DBSIZE"))));
+                BooleanSupplier removal = ((LockstepCache) cache(application, "prices")).removal();
+                assertThat(removal.getAsBoolean()).isFalse();
+                servers.primary().kill();
+                await().atMost(SOON).ignoreExceptions().until(removal::getAsBoolean);
+                assertThat(redis(application).dbsize()).isZero();
+            });
+        }
+    }
+
+    @Test
+    void anOwnStrategyDoesTheRepairWhileOtherCachesAreInUse() {
+        AtomicBoolean works = new AtomicBoolean();
+        BatchStrategy own = (connection, name, pattern) -> {
+            if (!works.get()) {
+                throw new QueryTimeoutException("on purpose");
+            }
+            return connection.keyCommands().del("prices::apple".getBytes(StandardCharsets.UTF_8));
+        };
+        try (LocalDeployment servers = LocalRedis.standalone().start()) {
+            shop(servers).run(application -> {
+                redis(application).ping();
+                RedisCacheManager springs = RedisCacheManager.builder(RedisCacheWriter.nonLockingRedisCacheWriter(
+                                application.getBean(RedisConnectionFactory.class), own))
+                        .build();
+                CacheManager caches = (CacheManager) application
+                        .getBean(CacheExchange.class)
+                        .postProcessBeforeInitialization(springs, "cacheManager");
+                Cache prices = caches.getCache("prices");
+                prices.put("apple", "old");
+                prices.put("pear", "spared");
+                prices.clear();
+                awaitUse(caches.getCache("stock"));
+                assertThat(prices.get("apple")).isNull();
+                works.set(true);
+                awaitUse(prices);
+                assertThat(redis(application).keys("*")).containsExactly("prices::pear");
+            });
+        }
+    }
+
+    @ParameterizedTest
+    @ValueSource(booleans = {true, false})
+    void tooManyChangesEmptyTheCacheButNeverTheDatabase(boolean prefix) {
+        try (LocalDeployment servers = LocalRedis.standalone().start()) {
+            shop(servers)
+                    .withPropertyValues("spring.cache.redis.use-key-prefix=" + prefix)
+                    .run(application -> {
+                        LocalServer server = servers.primary();
+                        redis(application).set("login", "kept");
+                        Cache prices = cache(application, "prices");
+                        prices.put("apple", "old");
+                        server.pause();
+                        prices.get("apple");
+                        IntStream.range(0, 100_000).forEach(i -> prices.evict("" + i));
+                        prices.evict("apple");
+                        server.resume();
+                        awaitUse(prices);
+                        assertThat(redis(application).get("login")).isEqualTo("kept");
+                        assertThat(redis(application).exists("prices::apple")).isZero();
+                        prices.clear();
+                        assertThat(redis(application).dbsize())
+                                .as("as Spring clears it")
+                                .isEqualTo(prefix ? 1 : 0);
+                    });
+        }
+    }
+
+    @Test
+    void aUserWithTheRightsForSpringsCommandsOnlyCanClear() {
+        try (LocalDeployment servers = LocalRedis.standalone().start()) {
+            shop(servers).run(application -> {
+                for (String command : List.of("-unlink", "-scan")) {
+                    servers.primary().command("ACL", "SETUSER", "default", command);
+                    fill(application, "prices::", 1);
+                    cache(application, "prices").clear();
+                    assertThat(redis(application).dbsize()).isZero();
+                }
+            });
+        }
+    }
+
+    @Test
+    void aStoppedApplicationDoesNotGiveItsRepairUp() {
+        try (LocalDeployment servers = LocalRedis.standalone().start()) {
+            shop(servers).run(application -> {
+                LocalServer server = servers.primary();
+                Cache prices = cache(application, "prices");
+                awaitUse(prices);
+                prices.put("apple", "old");
+                server.pause();
+                prices.get("apple");
+                prices.evict("apple");
+                application.stop();
+                // For longer than an attempt takes. A read would fail if the outage had been given up.
+                await().during(Duration.ofSeconds(3)).atMost(SOON).until(() -> prices.get("apple") == null);
+                server.resume();
+                application.start();
+                awaitUse(prices);
+                assertThat(prices.get("apple")).isNull();
+            });
+        }
+    }
+}
