@@ -8,6 +8,8 @@ import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.Writer;
 import org.jspecify.annotations.Nullable;
+import org.springframework.http.HttpHeaders;
+import org.springframework.util.ReflectionUtils;
 
 /** A response that gives notice before its headers are sent, while some can still be added. */
 final class CommitNotice extends HttpServletResponseWrapper {
@@ -28,21 +30,74 @@ final class CommitNotice extends HttpServletResponseWrapper {
     }
 
     private void beforeWriting(long bytes) {
+        // A filter further out, or an earlier dispatch, may have announced a length. Jetty does not buffer large
+        // pieces.
+        boolean mayCommit = written == 0 || bytes >= getBufferSize() / 4;
         written += bytes;
-        if (written >= announced || written >= getBufferSize()) {
+        if (mayCommit || written >= announced || written >= getBufferSize()) {
             notice.run();
         }
     }
 
+    private void announce(long length) {
+        announced = length < 0 ? Long.MAX_VALUE : length;
+        if (written >= announced) {
+            notice.run();
+        }
+    }
+
+    private void beforeHeader(String name, @Nullable Object value) {
+        if (HttpHeaders.CONTENT_LENGTH.equalsIgnoreCase(name)) {
+            try {
+                announce(value == null ? -1 : Long.parseLong(value.toString().strip()));
+            } catch (NumberFormatException e) {
+                announce(0); // the container decides what it means, so any write may be the last
+            }
+        }
+    }
+
+    @Override
+    public void setHeader(String name, @Nullable String value) {
+        beforeHeader(name, value);
+        super.setHeader(name, value);
+    }
+
+    @Override
+    public void addHeader(String name, @Nullable String value) {
+        beforeHeader(name, value);
+        super.addHeader(name, value);
+    }
+
+    @Override
+    public void setIntHeader(String name, int value) {
+        beforeHeader(name, value);
+        super.setIntHeader(name, value);
+    }
+
+    @Override
+    public void addIntHeader(String name, int value) {
+        beforeHeader(name, value);
+        super.addIntHeader(name, value);
+    }
+
+    @Override
+    public void reset() {
+        super.reset();
+        announced = Long.MAX_VALUE;
+        written = 0;
+        stream = null;
+        writer = null;
+    }
+
     @Override
     public void setContentLength(int length) {
-        announced = length;
+        announce(length);
         super.setContentLength(length);
     }
 
     @Override
     public void setContentLengthLong(long length) {
-        announced = length;
+        announce(length);
         super.setContentLengthLong(length);
     }
 
@@ -64,6 +119,35 @@ final class CommitNotice extends HttpServletResponseWrapper {
         super.sendRedirect(location);
     }
 
+    /** Overrides a method of Servlet 6.1. */
+    public void sendRedirect(String location, int status) throws IOException {
+        redirect(location, status, true);
+    }
+
+    /** Overrides a method of Servlet 6.1. */
+    public void sendRedirect(String location, boolean clearBuffer) throws IOException {
+        redirect(location, SC_FOUND, clearBuffer);
+    }
+
+    /** Overrides a method of Servlet 6.1. */
+    public void sendRedirect(String location, int status, boolean clearBuffer) throws IOException {
+        redirect(location, status, clearBuffer);
+    }
+
+    private void redirect(String location, int status, boolean clearBuffer) throws IOException {
+        notice.run();
+        try {
+            HttpServletResponse.class
+                    .getMethod("sendRedirect", String.class, int.class, boolean.class)
+                    .invoke(getResponse(), location, status, clearBuffer);
+        } catch (ReflectiveOperationException e) {
+            if (e.getCause() instanceof IOException failure) {
+                throw failure;
+            }
+            ReflectionUtils.handleReflectionException(e);
+        }
+    }
+
     @Override
     public void flushBuffer() throws IOException {
         notice.run();
@@ -81,7 +165,14 @@ final class CommitNotice extends HttpServletResponseWrapper {
     @Override
     public PrintWriter getWriter() throws IOException {
         if (writer == null) {
-            writer = new PrintWriter(new NoticedWriter(super.getWriter()));
+            PrintWriter to = super.getWriter();
+            writer = new PrintWriter(new NoticedWriter(to)) {
+                /** Only the container's writer knows that the client has gone. */
+                @Override
+                public boolean checkError() {
+                    return super.checkError() || to.checkError();
+                }
+            };
         }
         return writer;
     }
@@ -110,6 +201,14 @@ final class CommitNotice extends HttpServletResponseWrapper {
             to.write(octet);
         }
 
+        /** Containers differ in how they encode it. */
+        @Override
+        public void print(@Nullable String text) throws IOException {
+            beforeWriting((long) String.valueOf(text).length() * MOST_BYTES_OF_A_CHARACTER);
+            to.print(text);
+        }
+
+        /** Servlet 6.1 writes a ByteBuffer by this method, too. */
         @Override
         public void write(byte[] bytes, int from, int length) throws IOException {
             beforeWriting(length);

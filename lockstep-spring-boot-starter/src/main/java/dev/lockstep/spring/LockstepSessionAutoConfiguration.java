@@ -1,9 +1,8 @@
 package dev.lockstep.spring;
 
 import io.micrometer.context.ContextRegistry;
-import java.util.function.Supplier;
-import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.boot.autoconfigure.AutoConfiguration;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnBean;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
@@ -14,20 +13,13 @@ import org.springframework.context.annotation.ConditionContext;
 import org.springframework.context.annotation.Conditional;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.core.type.AnnotatedTypeMetadata;
-import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.http.server.reactive.HttpHandlerDecoratorFactory;
 import org.springframework.web.server.adapter.ForwardedHeaderTransformer;
 
-/** What a user has seen goes with him from one process to the next: {@code lockstep.session.propagation}. */
+/** What a user has seen goes along from one process to the next: {@code lockstep.session.propagation}. */
 @AutoConfiguration(after = LockstepAutoConfiguration.class)
 @ConditionalOnBean(FactoryExchange.class)
 public class LockstepSessionAutoConfiguration {
-
-    /** The application's factory; null if it has several and prefers none, or if its own is not over Lockstep. */
-    private static Supplier<@Nullable LockstepConnectionFactory> over(
-            ObjectProvider<RedisConnectionFactory> factories) {
-        return () -> factories.getIfUnique() instanceof LockstepConnectionFactory own ? own : null;
-    }
 
     /** Whether the application asks for it: no library should set cookies by itself. */
     static final class Propagated implements Condition {
@@ -46,9 +38,8 @@ public class LockstepSessionAutoConfiguration {
     static class Servlets {
 
         @Bean
-        SessionFilter lockstepSessionFilter(
-                LockstepProperties properties, ObjectProvider<RedisConnectionFactory> factories) {
-            return new SessionFilter(properties.session().propagation(), over(factories));
+        SessionFilter lockstepSessionFilter(LockstepProperties properties, ConfigurableListableBeanFactory beans) {
+            return new SessionFilter(properties.session().propagation(), () -> SessionFactories.of(beans));
         }
     }
 
@@ -61,10 +52,13 @@ public class LockstepSessionAutoConfiguration {
         @Bean
         HttpHandlerDecoratorFactory lockstepSessionHandler(
                 LockstepProperties properties,
-                ObjectProvider<RedisConnectionFactory> factories,
+                ConfigurableListableBeanFactory beans,
                 ObjectProvider<ForwardedHeaderTransformer> forwarded) {
             return handler -> new SessionHttpHandler(
-                    handler, properties.session().propagation(), over(factories), forwarded::getIfAvailable);
+                    handler,
+                    properties.session().propagation(),
+                    () -> SessionFactories.of(beans),
+                    forwarded::getIfAvailable);
         }
     }
 

@@ -30,8 +30,9 @@ public final class LockstepSessionExchange implements ExchangeFilterFunction {
                         .headers(headers -> headers.set(RequestSession.HEADER, token))
                         .build())
                 .defaultIfEmpty(request)
-                .flatMap(next::exchange)
-                .doOnNext(response ->
-                        session.take(response.headers().asHttpHeaders().getFirst(RequestSession.HEADER)));
+                .flatMap(sent -> next.exchange(sent)
+                        .doOnNext(response -> session.take(
+                                sent.headers().getFirst(RequestSession.HEADER),
+                                response.headers().asHttpHeaders().getFirst(RequestSession.HEADER))));
     }
 }

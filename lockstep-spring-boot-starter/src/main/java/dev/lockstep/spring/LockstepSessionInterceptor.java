@@ -29,7 +29,7 @@ public final class LockstepSessionInterceptor implements ClientHttpRequestInterc
             request.getHeaders().set(RequestSession.HEADER, token);
         }
         ClientHttpResponse response = execution.execute(request, body);
-        session.take(response.getHeaders().getFirst(RequestSession.HEADER));
+        session.take(token, response.getHeaders().getFirst(RequestSession.HEADER));
         return response;
     }
 }

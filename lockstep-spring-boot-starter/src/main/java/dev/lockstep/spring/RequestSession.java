@@ -1,10 +1,17 @@
 package dev.lockstep.spring;
 
+import dev.lockstep.client.Lockstep;
 import dev.lockstep.client.Session;
-import dev.lockstep.client.SessionToken;
-import io.lettuce.core.RedisException;
-import java.util.Objects;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.reactivestreams.Publisher;
 import org.slf4j.Logger;
@@ -26,34 +33,52 @@ final class RequestSession {
     static final String KEY = RequestSession.class.getName();
 
     private static final Logger log = LoggerFactory.getLogger(RequestSession.class);
-    /** Browsers keep cookies of up to 4 KB, name and attributes included. */
-    private static final int LONGEST = 3800;
-
+    private static final AtomicBoolean TOLD_OF_LENGTH = new AtomicBoolean();
     private static final ThreadLocal<@Nullable RequestSession> CURRENT = new ThreadLocal<>();
 
-    private final LockstepConnectionFactory factory;
-    private @Nullable SessionToken before;
-    private @Nullable Session session;
-    private @Nullable Connections connections;
-    private @Nullable String told;
-    private boolean judged;
+    private final Supplier<SessionFactories> application;
+    private final @Nullable String brought;
+    private final Map<Lockstep, FactorySession> sessions = new LinkedHashMap<>();
+
+    /** What other processes have told. A part that no session here continues is passed on as it is. */
+    private final Set<SeenPart> parts = new LinkedHashSet<>();
+
+    private @Nullable SessionFactories factories;
+    private boolean writtenElsewhere;
     private CompletableFuture<?> unfinished = CompletableFuture.completedFuture(null);
 
     /** @param token as the request brought it, from whomever; null if it brought none */
-    RequestSession(LockstepConnectionFactory factory, @Nullable String token) {
-        this.factory = factory;
-        this.before = read(token);
+    RequestSession(Supplier<SessionFactories> application, @Nullable String token) {
+        this.application = application;
+        this.brought = token;
     }
 
-    private static @Nullable SessionToken read(@Nullable String token) {
-        if (token == null || token.length() > LONGEST) {
-            return null;
+    /** For an application with one factory. */
+    RequestSession(LockstepConnectionFactory only, @Nullable String token) {
+        this(() -> new SessionFactories(new SessionServers(only), List.of()), token);
+    }
+
+    /** Also reads the request's token, the first time. */
+    private synchronized SessionFactories begun() {
+        if (factories == null) {
+            factories = application.get();
+            parts.addAll(read(brought, factories));
+        }
+        return factories;
+    }
+
+    private static List<SeenPart> read(@Nullable String token, SessionFactories factories) {
+        if (token == null || token.length() > TokenText.LONGEST) {
+            return List.of();
         }
         try {
-            return SessionToken.parse(token);
+            return TokenText.read(token).stream()
+                    .flatMap(part ->
+                            part.servers().equals(SeenPart.UNNAMED) ? factories.named(part).stream() : Stream.of(part))
+                    .toList();
         } catch (IllegalArgumentException e) {
             log.debug("A request brought no session token: {}", e.getMessage());
-            return null;
+            return List.of();
         }
     }
 
@@ -71,69 +96,91 @@ final class RequestSession {
         CURRENT.remove();
     }
 
-    @Nullable
-    Session session(LockstepConnectionFactory of) {
-        return factory == of ? session() : null;
+    synchronized Session session(LockstepConnectionFactory factory) {
+        return with(factory).session();
     }
 
-    Connections connections(LockstepConnectionFactory of) {
-        return factory == of ? connections() : of.connections(of.lockstep().newJoinedSession(), false);
+    synchronized Connections connections(LockstepConnectionFactory factory) {
+        return with(factory).connections();
     }
 
-    synchronized Session session() {
-        connections();
-        Session made = Objects.requireNonNull(session);
-        if (!judged && isAnyServerKnown()) {
-            judged = true;
-            if (before != null) {
-                made.continueFrom(before);
+    private FactorySession with(LockstepConnectionFactory factory) {
+        FactorySession session = sessions.computeIfAbsent(factory.lockstep(), any -> new FactorySession(factory));
+        if (!session.hasJudged()) {
+            session.judge(parts, begun());
+        }
+        return session;
+    }
+
+    /** Another process did something for this request: it was given the token {@code sent}, and has answered with another. */
+    synchronized void take(@Nullable String sent, @Nullable String answered) {
+        SessionFactories all = begun();
+        List<SeenPart> news = read(answered, all);
+        if (news.isEmpty()) {
+            return;
+        }
+        // The answer continues what was sent, but not what a parallel call has brought meanwhile.
+        for (SeenPart old : read(sent, all)) {
+            if (news.stream().anyMatch(part -> part.servers().equals(old.servers()) && !part.isUntold())) {
+                parts.removeIf(old::saysTheSameAs);
             }
         }
-        return made;
-    }
-
-    private boolean isAnyServerKnown() {
-        return !factory.lockstep().topology().shards().isEmpty();
-    }
-
-    synchronized Connections connections() {
-        if (connections == null) {
-            Session made = factory.lockstep().newJoinedSession();
-            // While no server is known the token cannot be judged, and whoever did so would wait; then the primary
-            // answers.
-            judged = isAnyServerKnown();
-            if (judged && before != null) {
-                made.continueFrom(before);
-            }
-            session = made;
-            connections = factory.connections(made, judged);
-        }
-        return connections;
-    }
-
-    /** Another process did something for this request, and its answer brought this token. */
-    synchronized void take(@Nullable String token) {
-        SessionToken seen = read(token);
-        if (seen != null) {
-            connections();
-            if (session != null) {
-                session.continueFrom(seen);
-            }
-            told = ""; // the user has to learn of it, too
+        news.stream()
+                .filter(part -> parts.stream().noneMatch(part::saysTheSameAs))
+                .forEachOrdered(parts::add);
+        writtenElsewhere = true;
+        sessions.values().forEach(session -> session.judge(parts, all));
+        SessionServers main = all.main();
+        if (main != null && parts.stream().filter(main::own).count() > 1) {
+            with(main.factory()); // joins them, since released pods read only one
         }
     }
 
     /** The token for another process that does something for this request; null if there is nothing to tell. */
-    synchronized @Nullable String token() {
-        if (session == null) {
-            return before == null ? null : before.toString();
+    @Nullable
+    String token() {
+        SessionServers main = begun().main();
+        List<SeenPart> all;
+        Map<FactorySession, List<SeenPart>> continued = new LinkedHashMap<>();
+        FactorySession ofMain;
+        synchronized (this) {
+            all = new ArrayList<>(parts);
+            sessions.values().forEach(session -> continued.put(session, session.taken()));
+            ofMain = main == null ? null : sessions.get(main.factory().lockstep());
         }
-        try {
-            String token = session.token().toString();
-            return token.contains("~") ? token : null;
-        } catch (RedisException e) {
-            log.debug("What a request has seen is not known yet: {}", e.getMessage());
-            return null;
+        // Without the lock: the thread that brings a server's answer may need it.
+        List<SeenPart> own = new ArrayList<>();
+        continued.forEach((session, taken) -> {
+            SeenPart seen = session.seen();
+            if (seen == null || !seen.isUntold()) {
+                all.removeIf(part -> taken.contains(part) && (seen != null || !part.isUntold()));
+            }
+            if (seen != null) {
+                own.add(session == ofMain ? own.size() : 0, seen);
+            }
+        });
+        all.removeAll(own);
+        all.addAll(own);
+        return all.isEmpty() ? null : text(all, main);
+    }
+
+    /** Released pods get the last part of the main servers. */
+    private static String text(List<SeenPart> all, @Nullable SessionServers main) {
+        SeenPart last = null;
+        for (int i = all.size() - 1; main != null && last == null && i >= 0; i--) {
+            if (!all.get(i).isUntold() && main.own(all.get(i))) {
+                last = main.named(all.remove(i));
+            }
+        }
+        return TokenText.write(all, last, RequestSession::tellOfLength);
+    }
+
+    private static void tellOfLength() {
+        if (!TOLD_OF_LENGTH.getAndSet(true)) {
+            log.warn(
+                    "A session token has more shards than fit into {} characters. It leaves out the largest deployments, whose"
+                            + " primaries then answer that user's reads. Make sure that they can take the load",
+                    TokenText.LONGEST);
         }
     }
 
@@ -153,21 +200,14 @@ final class RequestSession {
                 : Flux.from(call).doFinally(signal -> end.complete(null));
     }
 
-    /** The token for the user; null unless something was written that he was not told of yet. */
-    synchronized @Nullable String news() {
-        if (session == null || !(session.hasWritten() || told != null)) {
-            return null;
-        }
-        String token = token();
-        if (token == null || token.equals(told)) {
-            return null;
-        }
-        told = token;
-        if (token.length() > LONGEST) {
-            log.warn(
-                    "The cluster has too many shards for a session token of {} characters in a cookie", token.length());
-            return null;
-        }
-        return token;
+    /** The token for the user; null unless something was written. */
+    @Nullable
+    String news() {
+        return hasWritten() ? token() : null;
+    }
+
+    private synchronized boolean hasWritten() {
+        return writtenElsewhere
+                || sessions.values().stream().anyMatch(one -> one.session().hasWritten());
     }
 }

@@ -7,6 +7,8 @@ import jakarta.servlet.http.Cookie;
 import jakarta.servlet.http.HttpServletRequest;
 import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import org.springframework.core.Ordered;
@@ -17,11 +19,11 @@ import org.springframework.web.filter.OncePerRequestFilter;
 final class SessionFilter extends OncePerRequestFilter implements Ordered {
 
     private final Propagation propagation;
-    private final Supplier<@Nullable LockstepConnectionFactory> factory;
+    private final Supplier<SessionFactories> factories;
 
-    SessionFilter(Propagation propagation, Supplier<@Nullable LockstepConnectionFactory> factory) {
+    SessionFilter(Propagation propagation, Supplier<SessionFactories> factories) {
         this.propagation = propagation;
-        this.factory = factory;
+        this.factories = factories;
     }
 
     /** Around the filter of Spring Session, which writes when the request has ended. */
@@ -44,19 +46,14 @@ final class SessionFilter extends OncePerRequestFilter implements Ordered {
     @Override
     protected void doFilterInternal(HttpServletRequest request, HttpServletResponse response, FilterChain chain)
             throws ServletException, IOException {
-        LockstepConnectionFactory lockstep = factory.get();
-        if (lockstep == null) {
-            chain.doFilter(request, response);
-            return;
-        }
         RequestSession session = request.getAttribute(RequestSession.KEY) instanceof RequestSession begun
                 ? begun
-                : new RequestSession(lockstep, token(request));
+                : new RequestSession(factories, token(request));
         request.setAttribute(RequestSession.KEY, session);
         Runnable tell = () -> tell(session, request, response);
         session.enter();
         try {
-            chain.doFilter(request, new CommitNotice(response, tell));
+            chain.doFilter(new AsyncNotice(request, tell), new CommitNotice(response, tell));
         } finally {
             RequestSession.leave();
             if (!request.isAsyncStarted()) {
@@ -88,6 +85,20 @@ final class SessionFilter extends OncePerRequestFilter implements Ordered {
         } else {
             String cookie = SessionCookie.of(news, request.isSecure(), request.getContextPath())
                     .toString();
+            setOnce(response, cookie);
+        }
+    }
+
+    /** Replaces the cookie of an earlier notice: servers and proxies have little room for headers. */
+    private static void setOnce(HttpServletResponse response, String cookie) {
+        List<String> others = new ArrayList<>(response.getHeaders(HttpHeaders.SET_COOKIE));
+        if (others.contains(cookie)) {
+            return;
+        }
+        if (others.removeIf(other -> other.startsWith(RequestSession.COOKIE + "="))) {
+            response.setHeader(HttpHeaders.SET_COOKIE, cookie);
+            others.forEach(other -> response.addHeader(HttpHeaders.SET_COOKIE, other));
+        } else {
             response.addHeader(HttpHeaders.SET_COOKIE, cookie);
         }
     }

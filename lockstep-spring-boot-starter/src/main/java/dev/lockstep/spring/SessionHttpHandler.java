@@ -25,28 +25,24 @@ final class SessionHttpHandler implements HttpHandler {
 
     private final HttpHandler handler;
     private final Propagation propagation;
-    private final Supplier<@Nullable LockstepConnectionFactory> factory;
+    private final Supplier<SessionFactories> factories;
     private final Supplier<@Nullable ForwardedHeaderTransformer> forwarded;
 
     /** @param forwarded what tells how the user has reached a proxy before this process; null if nothing does */
     SessionHttpHandler(
             HttpHandler handler,
             Propagation propagation,
-            Supplier<@Nullable LockstepConnectionFactory> factory,
+            Supplier<SessionFactories> factories,
             Supplier<@Nullable ForwardedHeaderTransformer> forwarded) {
         this.handler = handler;
         this.propagation = propagation;
-        this.factory = factory;
+        this.factories = factories;
         this.forwarded = forwarded;
     }
 
     @Override
     public Mono<Void> handle(ServerHttpRequest request, ServerHttpResponse response) {
-        LockstepConnectionFactory lockstep = factory.get();
-        if (lockstep == null) {
-            return handler.handle(request, response);
-        }
-        RequestSession session = new RequestSession(lockstep, token(request));
+        RequestSession session = new RequestSession(factories, token(request));
         return handler.handle(request, new Telling(response, session, request))
                 .contextWrite(context -> context.put(RequestSession.KEY, session));
     }
@@ -64,6 +60,7 @@ final class SessionHttpHandler implements HttpHandler {
 
         private final RequestSession session;
         private final ServerHttpRequest request;
+        private volatile boolean writing;
 
         Telling(ServerHttpResponse response, RequestSession session, ServerHttpRequest request) {
             super(response);
@@ -89,9 +86,19 @@ final class SessionHttpHandler implements HttpHandler {
             return super.setComplete();
         }
 
+        /** A body may open the web session only when it is subscribed to. */
+        @Override
+        public void beforeCommit(Supplier<? extends Mono<Void>> action) {
+            super.beforeCommit(action);
+            if (writing) {
+                tellAtTheEnd();
+            }
+        }
+
         private void tellAtTheEnd() {
+            writing = true;
             if (!isCommitted()) {
-                beforeCommit(() -> Mono.fromFuture(session.unfinished(), true)
+                super.beforeCommit(() -> Mono.fromFuture(session.unfinished(), true)
                         .then(Mono.fromCallable(session::news)
                                 .subscribeOn(Schedulers.boundedElastic())) // it may wait for a server
                         .doOnNext(this::tell)

@@ -1,0 +1,57 @@
+package dev.lockstep.spring;
+
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.data.redis.connection.RedisConnectionFactory;
+
+/**
+ * The servers of an application's factories, among which a token's parts are shared out.
+ *
+ * @param main those of the only or the primary factory; null if there is none over Lockstep
+ */
+record SessionFactories(@Nullable SessionServers main, List<SessionServers> others) {
+
+    /** Those that exist now: a lazy factory beside the main one is not made for this. */
+    static SessionFactories of(ConfigurableListableBeanFactory beans) {
+        Object main = beans.getBeanProvider(RedisConnectionFactory.class).getIfUnique();
+        List<SessionServers> others = new ArrayList<>();
+        for (String name : beans.getBeanNamesForType(RedisConnectionFactory.class)) {
+            if (beans.getSingleton(name) instanceof LockstepConnectionFactory other && other != main) {
+                others.add(new SessionServers(other));
+            }
+        }
+        return new SessionFactories(
+                main instanceof LockstepConnectionFactory own ? new SessionServers(own) : null, others);
+    }
+
+    /** Null if the part is of none of them, as far as they know. */
+    @Nullable
+    SessionServers ownerOf(SeenPart part) {
+        return main != null && main.own(part)
+                ? main
+                : others.stream()
+                        .filter(servers -> servers.own(part))
+                        .findFirst()
+                        .orElse(null);
+    }
+
+    /** What a part that names no servers means here. Its sender knew of one factory only, and may have written to the others, too. */
+    List<SeenPart> named(SeenPart part) {
+        SessionServers owner = ownerOf(part);
+        if (owner == null && main != null && main.mayOwn(part)) {
+            owner = main;
+        }
+        List<SeenPart> parts = new ArrayList<>();
+        for (SessionServers other : others) {
+            if (other != owner) {
+                parts.add(SeenPart.untold(other.id()));
+            }
+        }
+        if (owner != null) {
+            parts.add(owner.named(part));
+        }
+        return parts;
+    }
+}
