@@ -21,6 +21,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.junit.jupiter.api.parallel.Isolated;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
@@ -36,6 +37,7 @@ import org.springframework.data.redis.connection.RedisConnectionFactory;
 /** Caches are emptied in steps that outlast outages, and nothing else is removed. */
 @Execution(ExecutionMode.SAME_THREAD)
 @Tag("long")
+@Isolated("CacheFaultsIT counts the outages in the log")
 class EmptyingIT {
 
     private static final Duration SOON = Duration.ofSeconds(60);
