@@ -45,7 +45,16 @@ final class CacheExchange implements BeanPostProcessor, BeanFactoryPostProcessor
     /** Spring would add it only after it has made other post-processors, and these may need the caches. */
     @Override
     public void postProcessBeanFactory(ConfigurableListableBeanFactory factory) {
-        factory.addBeanPostProcessor(this);
+        // Another object: Spring would count this one twice, and warn of each bean that a processor has missed it.
+        factory.addBeanPostProcessor(new BeanPostProcessor() {
+            @Override
+            public Object postProcessBeforeInitialization(Object bean, String name) {
+                if (factory.isConfigurationFrozen()) {
+                    return bean;
+                }
+                return CacheExchange.this.postProcessBeforeInitialization(bean, name);
+            }
+        });
     }
 
     /** Why Spring Boot's caches in Redis were not exchanged, if they were not. */

@@ -88,6 +88,14 @@ class IdleSettingsIT {
         });
     }
 
+    @Test
+    void anOrdinaryStartHasNoWarning(CapturedOutput output) {
+        CachesIT.shop(servers, NEAR).run(application -> {
+            assertThat(application).hasNotFailed();
+            assertThat(output).doesNotContain(WARNING, "is not eligible for getting processed");
+        });
+    }
+
     record Early(CacheManager caches) implements BeanPostProcessor {}
 
     record Configurer(RedisConnectionFactory factory) implements CachingConfigurer {
