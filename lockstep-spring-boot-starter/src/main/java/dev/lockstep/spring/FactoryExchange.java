@@ -21,10 +21,7 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactor
  * is started.
  */
 final class FactoryExchange
-        implements BeanFactoryPostProcessor,
-                InstantiationAwareBeanPostProcessor,
-                DestructionAwareBeanPostProcessor,
-                SmartInitializingSingleton {
+        implements BeanFactoryPostProcessor, DestructionAwareBeanPostProcessor, SmartInitializingSingleton {
 
     private static final Logger log = LoggerFactory.getLogger(FactoryExchange.class);
 
@@ -40,16 +37,7 @@ final class FactoryExchange
     /** Spring would add this only after it has made the other processors, and the factories that they need. */
     @Override
     public void postProcessBeanFactory(ConfigurableListableBeanFactory same) {
-        beans.addBeanPostProcessor(this);
-    }
-
-    /** Moves behind the processors that were added since: they may change the settings of a factory that is made this early. */
-    @Override
-    public boolean postProcessAfterInstantiation(Object bean, String name) {
-        if (bean instanceof LettuceConnectionFactory && !beans.isConfigurationFrozen()) {
-            beans.addBeanPostProcessor(this);
-        }
-        return true;
+        beans.addBeanPostProcessor(new Early());
     }
 
     /** Names the factories that no processor gets to see before they start. */
@@ -124,6 +112,36 @@ final class FactoryExchange
     public boolean requiresDestruction(Object bean) {
         synchronized (exchanged) {
             return exchanged.containsKey(bean);
+        }
+    }
+
+    /** Stands in until Spring has added all processors. Spring would count the same object twice, and warn of every bean. */
+    private final class Early implements InstantiationAwareBeanPostProcessor, DestructionAwareBeanPostProcessor {
+
+        /** Moves behind the processors that were added since, which may change the factory's settings. */
+        @Override
+        public boolean postProcessAfterInstantiation(Object bean, String name) {
+            if (bean instanceof LettuceConnectionFactory && !beans.isConfigurationFrozen()) {
+                beans.addBeanPostProcessor(this);
+            }
+            return true;
+        }
+
+        @Override
+        public Object postProcessBeforeInitialization(Object bean, String name) {
+            return beans.isConfigurationFrozen()
+                    ? bean
+                    : FactoryExchange.this.postProcessBeforeInitialization(bean, name);
+        }
+
+        @Override
+        public void postProcessBeforeDestruction(Object bean, String name) {
+            FactoryExchange.this.postProcessBeforeDestruction(bean, name);
+        }
+
+        @Override
+        public boolean requiresDestruction(Object bean) {
+            return FactoryExchange.this.requiresDestruction(bean);
         }
     }
 }
