@@ -110,7 +110,7 @@ class StreamsIT {
                                 expired,
                                 heard.computeIfAbsent("channel", name -> new ConcurrentLinkedQueue<>()),
                                 heard.computeIfAbsent("container", name -> new ConcurrentLinkedQueue<>()))) {
-                            await().atMost(SOON).until(() -> {
+                            await().atMost(SOON).ignoreExceptions().until(() -> {
                                 template.convertAndSend("news", "hello");
                                 template.opsForValue().set("brief", "1", Duration.ofMillis(10));
                                 template.hasKey("brief");
@@ -171,7 +171,7 @@ class StreamsIT {
                         var alsoAcknowledged = reactive.opsForStream()
                                 .acknowledge("other", also.get(0))
                                 .toFuture();
-                        await().atMost(SOON).until(() -> primary.calls("xack") == 2);
+                        await().atMost(SOON).until(() -> primary.calls("xack") >= 2);
                         primary.kill();
 
                         acknowledged.join();

@@ -15,6 +15,7 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
+import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -56,9 +57,15 @@ class WebSessionsIT {
         servers = Applications.lateReplicas();
     }
 
+    /** Pods whose servers are gone would keep the processors busy. */
+    @AfterEach
+    void closePods() {
+        running.forEach(ConfigurableApplicationContext::close);
+        running.clear();
+    }
+
     @AfterAll
     void stop() {
-        running.forEach(ConfigurableApplicationContext::close);
         servers.close();
     }
 
