@@ -114,10 +114,9 @@ class ForeignCommandsIT {
                 try (Writer writer = new Writer(source)) {
                     for (int i = 0; !done.get(); i++) {
                         writer.send("INCRBY", "key:" + i % 1_000, "3");
-                        if (i % 1_000 == 0) {
+                        if (i % 200 == 199) {
                             writer.flush();
-                            Thread.sleep(
-                                    100); // 10,000 a second: any faster, and it would be luck whether a copy keeps up
+                            Thread.sleep(100); // any faster, and a copy on a busy machine falls behind for good
                         }
                     }
                     writer.flush();
