@@ -52,6 +52,9 @@ final class Switchboard {
 
     void closePipeline() {
         pipeline = null;
+        if (!usesOwn()) {
+            closeOwn();
+        }
     }
 
     boolean maySelect() {
@@ -75,10 +78,10 @@ final class Switchboard {
     }
 
     private Exclusive<byte[], byte[]> own(byte @Nullable [] key) {
+        if (pipeline != null && !usesOwn()) {
+            awaitEarlierCalls(pipeline, key);
+        }
         if (own == null) {
-            if (pipeline != null) {
-                awaitEarlierCalls(pipeline, key);
-            }
             own = connections.exclusive(key);
         }
         return own;
@@ -97,20 +100,25 @@ final class Switchboard {
         }
     }
 
+    /** A pipeline keeps the connection: for its next transaction, and for answers that wait for replicas. */
     void endTransaction() {
         transaction = false;
         if (own == null || selected) {
             return;
         }
-        try {
-            if (pipeline != null) {
-                awaitEarlierCalls(own.connection(), null); // or the rest of the pipeline would overtake them
-            }
-        } catch (RedisException lost) {
-            // Each call tells what became of it when the pipeline is closed.
-        } finally {
+        if (pipeline == null) {
             closeOwn();
+            return;
         }
+        try {
+            awaitEarlierCalls(own.connection(), null); // or the rest of the pipeline would overtake them
+        } catch (RedisException lost) {
+            closeOwn(); // each call tells what became of it when the pipeline is closed
+        }
+    }
+
+    private boolean usesOwn() {
+        return transaction || selected;
     }
 
     boolean isInTransaction() {
@@ -144,7 +152,7 @@ final class Switchboard {
 
     private @Nullable Object call(Object proxy, Method method, Object @Nullable [] arguments, boolean mayWait)
             throws Throwable {
-        Exclusive<byte[], byte[]> mine = own;
+        Exclusive<byte[], byte[]> mine = usesOwn() ? own : null;
         switch (method.getName()) {
             case "async" -> {
                 return mine != null ? mine.async() : chosen(mayWait).async();
