@@ -1,14 +1,13 @@
 package dev.lockstep.client;
 
 import io.lettuce.core.codec.StringCodec;
-import io.lettuce.core.output.CommandOutput;
+import io.lettuce.core.output.ArrayOutput;
 import io.lettuce.core.protocol.AsyncCommand;
 import io.lettuce.core.protocol.Command;
 import io.lettuce.core.protocol.CommandArgs;
 import io.lettuce.core.protocol.CommandType;
 import io.lettuce.core.protocol.ProtocolKeyword;
-import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
+import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -43,11 +42,11 @@ final class BlockingCommands {
         if (known != null) {
             return known;
         }
-        ask(name).whenComplete((blocks, failure) -> {
+        ask(name).whenComplete((info, failure) -> {
             if (failure != null && !isLasting(failure)) {
                 byName.remove(name);
             }
-            traits.complete(Boolean.TRUE.equals(blocks) ? CommandTraits.BLOCKING : CommandTraits.WRITE);
+            traits.complete(saysBlocking(info) ? CommandTraits.BLOCKING : CommandTraits.WRITE);
         });
         return traits;
     }
@@ -56,29 +55,19 @@ final class BlockingCommands {
         return String.valueOf(failure.getMessage()).matches("(?s)(NOPERM|ERR) .*");
     }
 
-    private CompletableFuture<Boolean> ask(String name) {
+    private CompletableFuture<List<Object>> ask(String name) {
         var question = new AsyncCommand<>(new Command<>(
                 CommandType.COMMAND,
-                new SaysBlocking(),
+                new ArrayOutput<>(StringCodec.UTF8),
                 new CommandArgs<>(StringCodec.UTF8).add("INFO").add(name)));
         primary.dispatchOrFail(question, Request.of(question), CommandTraits.of(question));
         return question;
     }
 
     /** Redis 6.2 has only the ACL category, and a module's command may have only the flag. */
-    private static final class SaysBlocking extends CommandOutput<String, String, Boolean> {
-
-        SaysBlocking() {
-            super(StringCodec.UTF8, false);
-        }
-
-        @Override
-        public void set(@Nullable ByteBuffer word) {
-            output |= word != null
-                    && StandardCharsets.UTF_8.decode(word).toString().matches("@?blocking");
-        }
-
-        @Override
-        public void set(long number) {}
+    private static boolean saysBlocking(@Nullable Object info) {
+        return info instanceof List<?> parts
+                ? parts.stream().anyMatch(BlockingCommands::saysBlocking)
+                : "blocking".equals(info) || "@blocking".equals(info);
     }
 }

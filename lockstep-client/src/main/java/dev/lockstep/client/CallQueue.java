@@ -1,7 +1,7 @@
 package dev.lockstep.client;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import io.lettuce.core.protocol.CommandWrapper;
+import dev.lockstep.client.lettuce.WatchedCommand;
 import io.lettuce.core.protocol.RedisCommand;
 import java.util.ArrayDeque;
 import java.util.HashSet;
@@ -32,10 +32,10 @@ final class CallQueue {
     private final Executor executor;
 
     @GuardedBy("this")
-    private final Queue<Turn<?, ?, ?>> waiting = new ArrayDeque<>();
+    private final Queue<Turn> waiting = new ArrayDeque<>();
 
     @GuardedBy("this")
-    private final Set<Turn<?, ?, ?>> blocked = new HashSet<>();
+    private final Set<Turn> blocked = new HashSet<>();
 
     /** How many calls of a pipeline are under way, all in {@link #lane}. */
     @GuardedBy("this")
@@ -65,12 +65,12 @@ final class CallQueue {
         }
         CompletableFuture<CommandTraits> traits =
                 listed.isKnown() ? CompletableFuture.completedFuture(listed) : blocking.traitsOf(command.getType());
-        Turn<?, ?, ?> turn = new Turn<>(path, command, request, traits, pipelined);
+        Turn turn = new Turn(path, command, request, traits, pipelined);
         if (startsAtOnce(turn)) {
             turn.send();
             return;
         }
-        turn.held = path.hold(turn, request, listed);
+        turn.held = path.hold(turn.command, request, listed);
         synchronized (this) {
             waiting.add(turn);
             busy = true;
@@ -83,16 +83,16 @@ final class CallQueue {
 
     /** Ends the calls that wait, here or in a server: closing its connection is how a caller stops a consumer. */
     void close(CommandPath path) {
-        List<Turn<?, ?, ?>> unsent;
-        List<Turn<?, ?, ?>> sent;
+        List<Turn> unsent;
+        List<Turn> sent;
         synchronized (this) {
             unsent = List.copyOf(waiting);
             sent = List.copyOf(blocked);
             waiting.clear();
         }
-        unsent.forEach(turn -> turn.completeExceptionally(closed(turn)));
-        sent.forEach(turn -> turn.completeExceptionally(new OutcomeUnknownException(
-                turn.getType() + " was not answered before its connection was closed. It may have been executed")));
+        unsent.forEach(turn -> turn.command.completeExceptionally(closed(turn.command)));
+        sent.forEach(turn -> turn.command.completeExceptionally(new OutcomeUnknownException(turn.command.getType()
+                + " was not answered before its connection was closed. It may have been executed")));
         if (!sent.isEmpty()) {
             path.dropEndedBlockingCalls();
         }
@@ -103,7 +103,7 @@ final class CallQueue {
                 + " was not sent. Take another one from View.connection()");
     }
 
-    private synchronized boolean startsAtOnce(Turn<?, ?, ?> turn) {
+    private synchronized boolean startsAtOnce(Turn turn) {
         boolean now = waiting.isEmpty() && !releasing && mayStart(turn);
         if (now) {
             start(turn);
@@ -112,13 +112,13 @@ final class CallQueue {
     }
 
     @GuardedBy("this")
-    private boolean mayStart(Turn<?, ?, ?> turn) {
+    private boolean mayStart(Turn turn) {
         return turn.traits.isDone() && (running == 0 || (lane != Lane.BLOCKING && laneOf(turn) == lane));
     }
 
     /** A read follows earlier calls to the primary, so that reads and writes by turns need no round trip each. */
     @GuardedBy("this")
-    private Lane laneOf(Turn<?, ?, ?> turn) {
+    private Lane laneOf(Turn turn) {
         if (turn.traits.join().blocks(turn.request)) {
             return Lane.BLOCKING;
         }
@@ -126,7 +126,7 @@ final class CallQueue {
     }
 
     @GuardedBy("this")
-    private void start(Turn<?, ?, ?> turn) {
+    private void start(Turn turn) {
         if (laneOf(turn) == Lane.BLOCKING) {
             blocked.add(turn);
         }
@@ -165,23 +165,24 @@ final class CallQueue {
     }
 
     private void release() {
-        for (Turn<?, ?, ?> turn = next(); turn != null; turn = next()) {
+        for (Turn turn = next(); turn != null; turn = next()) {
             turn.send();
         }
     }
 
-    private synchronized @Nullable Turn<?, ?, ?> next() {
+    private synchronized @Nullable Turn next() {
         if (!keepsReleasing()) {
             return null;
         }
-        Turn<?, ?, ?> turn = waiting.remove();
+        Turn turn = waiting.remove();
         start(turn);
         return turn;
     }
 
-    /** A command that tells the queue of its end. */
-    private final class Turn<K, V, T> extends CommandWrapper<K, V, T> {
+    /** The place of one command in the queue. */
+    private final class Turn {
 
+        final RedisCommand<?, ?, ?> command;
         final Request request;
         final CompletableFuture<CommandTraits> traits;
         final boolean pipelined;
@@ -197,11 +198,11 @@ final class CallQueue {
 
         Turn(
                 CommandPath path,
-                RedisCommand<K, V, T> command,
+                RedisCommand<?, ?, ?> command,
                 Request request,
                 CompletableFuture<CommandTraits> traits,
                 boolean pipelined) {
-            super(command);
+            this.command = new WatchedCommand<>(command, this::end);
             this.path = path;
             this.request = request;
             this.traits = traits;
@@ -214,32 +215,10 @@ final class CallQueue {
 
         void send() {
             if (held == null) {
-                path.dispatchOrFail(this, request, traits.join());
-            } else if (!path.release(held, traits.join(), this)) {
+                path.dispatchOrFail(command, request, traits.join());
+            } else if (!path.release(held, traits.join(), command)) {
                 end();
             }
-        }
-
-        @Override
-        public void complete() {
-            end();
-            super.complete();
-        }
-
-        @Override
-        public boolean completeExceptionally(Throwable why) {
-            end();
-            return super.completeExceptionally(why);
-        }
-
-        /** A caller cancels the command inside, without notice. {@link Deadlines} asks here until each call is done. */
-        @Override
-        public boolean isDone() {
-            boolean done = super.isDone();
-            if (done) {
-                end();
-            }
-            return done;
         }
 
         private void end() {
