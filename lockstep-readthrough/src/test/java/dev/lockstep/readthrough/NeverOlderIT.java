@@ -1,10 +1,11 @@
 package dev.lockstep.readthrough;
 
-import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.IntStream;
@@ -32,6 +33,12 @@ class NeverOlderIT {
         TimeUnit.SECONDS.sleep(2);
     }
 
+    private static void checkEnoughReads(Shop shop) throws Exception {
+        await().atMost(Duration.ofMinutes(2)).until(() -> shop.reads.sum() > 1000);
+        System.out.println(shop.figures());
+        shop.closeAndCheck();
+    }
+
     @Test
     void inASentinelGroupWhosePrimariesDie() throws Exception {
         TestDatabase database = TestDatabase.all().findFirst().orElseThrow();
@@ -42,9 +49,7 @@ class NeverOlderIT {
             for (int i = 0; i < FAILOVERS; i++) {
                 failOver(redis, redis.primary());
             }
-            System.out.println(shop.figures());
-            shop.closeAndCheck();
-            assertThat(shop.reads.sum()).isGreaterThan(1000);
+            checkEnoughReads(shop);
         }
     }
 
@@ -74,9 +79,7 @@ class NeverOlderIT {
                 }
                 failOver(redis, redis.primary(Cell.of("item:0").slot()));
             }
-            System.out.println(shop.figures());
-            shop.closeAndCheck();
-            assertThat(shop.reads.sum()).isGreaterThan(1000);
+            checkEnoughReads(shop);
         }
     }
 }

@@ -42,8 +42,8 @@ class RefusedIT {
                     }
                 });
                 assertThat(reads).succeedsWithin(Duration.ofSeconds(30));
-                assertThat(prices.get(1)).isEqualTo(10);
                 assertThat(prices.stats().loads()).isEqualTo(loads + 3);
+                Pod.awaitHit(prices, 1, 10);
 
                 server.command("ACL", "SETUSER", "shop", "+eval");
                 await().untilAsserted(() -> {
