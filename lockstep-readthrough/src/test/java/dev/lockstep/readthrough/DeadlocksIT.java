@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.SQLException;
+import java.sql.SQLTransactionRollbackException;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
@@ -98,7 +99,13 @@ class DeadlocksIT {
     private Void ask(Random random) throws SQLException {
         try (Connection connection = database.open()) {
             while (commits.get() < ENOUGH) {
-                free.addAndGet(locks.free(connection, some(random)).cardinality());
+                try {
+                    free.addAndGet(locks.free(connection, some(random)).cardinality());
+                } catch (SQLTransactionRollbackException victim) {
+                    // MariaDB queues a question for a moment before it skips a lock, and may end it to spare a writer.
+                    // To the gate that means that no lock is free.
+                    assertThat(database.kind).as(victim.toString()).isEqualTo(Database.MARIADB);
+                }
             }
         }
         return null;
