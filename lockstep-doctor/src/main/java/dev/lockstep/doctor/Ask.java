@@ -6,6 +6,9 @@ enum Ask {
     SETTINGS("+config|get"),
     CLOCK("+time"),
     COMMANDS("+command|info"),
+    USERS("+acl|list"),
+    /** Asked only of a node of a cluster that has some. */
+    FUNCTIONS("+function|list"),
     MAP("+cluster|nodes"),
     STATE("+cluster|info"),
     /** Of a sentinel: whether a failover can be agreed upon. */

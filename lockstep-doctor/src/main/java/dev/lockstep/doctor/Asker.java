@@ -1,6 +1,7 @@
 package dev.lockstep.doctor;
 
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Equipment;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.RedisCli;
@@ -13,6 +14,7 @@ import io.lettuce.core.api.async.RedisAsyncCommands;
 import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.output.CommandOutput;
 import io.lettuce.core.output.MapOutput;
+import io.lettuce.core.output.NestedMultiOutput;
 import io.lettuce.core.output.StatusOutput;
 import io.lettuce.core.protocol.CommandArgs;
 import io.lettuce.core.protocol.CommandType;
@@ -142,7 +144,7 @@ final class Asker {
 
     /** A data node that answers nothing. */
     Server silent(Place where, Node node, String why) {
-        return new Server(node, cli, Told.nothing(where, why), Fields.NONE, Fields.NONE, 0, 0, Set.of(), null, false);
+        return Server.silent(node, cli, Told.nothing(where, why));
     }
 
     private CompletableFuture<StatefulRedisConnection<String, String>> connection(
@@ -163,8 +165,14 @@ final class Asker {
     }
 
     private CompletableFuture<Server> ask(Place where, Node node, Talk talk) {
-        CompletableFuture<Fields> info =
-                talk.ask(Ask.INFO, "", RedisAsyncCommands::info).thenApply(Fields::ofInfo);
+        CompletableFuture<String> text = talk.ask(Ask.INFO, "", RedisAsyncCommands::info);
+        CompletableFuture<Fields> info = text.thenApply(Fields::ofInfo);
+        CompletableFuture<Equipment> equipment =
+                talk.ask(Ask.USERS, List.of(), RedisAsyncCommands::aclList).thenCombine(text, Equipment::new);
+        CompletableFuture<Map<String, String>> libraries =
+                info.thenCompose(told -> told.number("number_of_libraries", 0) > 0
+                        ? talk.ask(Ask.FUNCTIONS, Map.of(), Asker::libraries)
+                        : CompletableFuture.completedFuture(Map.of()));
         CompletableFuture<Fields> settings = info.thenCompose(told -> talk.settings(WriteCheck.undecided(told)));
         CompletableFuture<Long> ahead =
                 talk.ask(Ask.CLOCK, 0L, server -> server.time().thenApply(Asker::ahead));
@@ -181,18 +189,43 @@ final class Asker {
                 Ask.STATE,
                 false,
                 server -> server.clusterInfo().thenApply(state -> state.contains("cluster_state:fail")));
-        return CompletableFuture.allOf(settings, ahead, unknown, slots, shutOut)
+        return CompletableFuture.allOf(settings, equipment, libraries, ahead, unknown, slots, shutOut)
                 .thenApply(done -> new Server(
                         node,
                         cli,
                         new Told(where, talk.refused()),
                         info.join(),
                         settings.join(),
+                        equipment.join(),
+                        libraries.join(),
                         0,
                         ahead.join(),
                         unknown.join(),
                         slots.join().orElse(null),
                         shutOut.join()));
+    }
+
+    private static CompletableFuture<Map<String, String>> libraries(RedisAsyncCommands<String, String> server) {
+        CommandArgs<String, String> arguments =
+                new CommandArgs<>(UTF8).add("LIST").add("WITHCODE");
+        return server.dispatch(CommandType.FUNCTION, new NestedMultiOutput<>(UTF8), arguments)
+                .toCompletableFuture()
+                .thenApply(answer -> {
+                    Map<String, String> code = new HashMap<>();
+                    for (Object library : answer) {
+                        if (library instanceof List<?> fields) {
+                            // A copy by redis-cli ends with a further line break.
+                            code.put(
+                                    after("library_name", fields),
+                                    after("library_code", fields).strip());
+                        }
+                    }
+                    return code;
+                });
+    }
+
+    private static String after(String name, List<?> fields) {
+        return String.valueOf(fields.get(fields.indexOf(name) + 1));
     }
 
     /** By how many milliseconds the server's clock is ahead; the way there and back is counted in. */

@@ -12,9 +12,9 @@ import dev.lockstep.topology.Deployment;
  */
 public final class Doctor {
 
-    /** What a user of the data nodes must be allowed to do so that every rule can be checked. */
+    /** What a user of the data nodes must be allowed to do so that every rule can be checked; in a cluster with functions also {@code +function|list}. */
     public static final String RIGHTS =
-            "+ping +info +config|get +time +command|info +cluster|nodes +cluster|info +cluster|slots";
+            "+ping +info +config|get +time +command|info +acl|list +cluster|nodes +cluster|info +cluster|slots";
 
     private Doctor() {}
 

@@ -1,6 +1,7 @@
 package dev.lockstep.doctor;
 
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Electorate;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.Topology;
@@ -19,6 +20,7 @@ import java.util.stream.Stream;
  * @param topology of which the shards are
  * @param problem why the deployment never had a verified primary; empty if it had
  * @param shards with all servers that are known, those that do not answer as well
+ * @param electorate of all sentinels, also where a rule sees only those that answer
  * @param certificates of those that speak TLS
  */
 record Facts(
@@ -28,7 +30,9 @@ record Facts(
         String problem,
         List<Copies> shards,
         List<Sentinel> sentinels,
+        Electorate electorate,
         SlotDoubts slots,
+        Tried tried,
         Map<NodeAddress, CertificateLife> certificates) {
 
     Stream<Server> servers() {
@@ -37,6 +41,18 @@ record Facts(
 
     Stream<Server> primaries() {
         return servers().filter(Server::isPrimary);
+    }
+
+    /** Those of the shard of one of these servers. */
+    Targets targets(Server server) {
+        return new Targets(shards.stream()
+                .filter(shard -> shard.all().anyMatch(server::equals))
+                .findFirst()
+                .orElseThrow());
+    }
+
+    WriteCheck writeCheck(Server server) {
+        return new WriteCheck(server, targets(server));
     }
 
     /** Everybody's answers. */
@@ -83,7 +99,9 @@ record Facts(
                 problem,
                 shards.stream().map(shard -> shard.with(change)).toList(),
                 others,
+                electorate,
                 doubts,
+                tried,
                 certificates);
     }
 }

@@ -8,32 +8,18 @@ import dev.lockstep.doctor.Rule.Notes;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
-import java.util.stream.Collectors;
-import org.jspecify.annotations.Nullable;
 
-/** Whether a replica can take over, and whether all goes on as before once it has. */
+/** Whether a replica can take over. */
 final class FailoverRules {
-
-    private static final String PASSWORD = "requirepass";
-    private static final String LOGIN = "masterauth";
-    /** A setting that a server takes only when it starts. */
-    private static final String AT_START = "databases";
-
-    /** What makes an application behave in another way after a failover. */
-    private static final List<String> ALIKE = List.of(
-            "maxmemory-policy", "appendonly", "min-replicas-to-write", "timeout", AT_START, "notify-keyspace-events");
 
     static final List<Rule> ALL = List.of(
             Rule.now("wrong-role", Set.of(), FailoverRules::wrongRole).settling(),
+            Rule.now("foreign-replica", Set.of(), FailoverRules::foreignReplica),
             Rule.of("nobody-may-take-over", Set.of(INFO, SETTINGS), FailoverRules::nobodyMayTakeOver),
-            Rule.of("passwords-differ", Set.of(SETTINGS), FailoverRules::passwordsDiffer),
             Rule.of("replica-writable", Set.of(INFO, SETTINGS), FailoverRules::replicaWritable),
-            Rule.of("memory-differs", Set.of(SETTINGS), FailoverRules::memoryDiffers),
-            Rule.of("settings-differ", Set.of(SETTINGS), FailoverRules::settingsDiffer),
             Rule.of("renamed-commands", Set.of(COMMANDS), FailoverRules::renamedCommands),
             Rule.of("one-host", Set.of(), FailoverRules::oneHost));
 
@@ -52,17 +38,49 @@ final class FailoverRules {
             if (!facts.problem().isEmpty() || hasJustTakenOver(shard)) {
                 continue; // nobody knows who should be what
             }
-            shard.replicas().stream()
-                    .filter(replica -> says(replica, Role.PRIMARY))
+            List<Server> rivals =
+                    shard.all().filter(server -> says(server, Role.PRIMARY)).toList();
+            rivals.stream()
+                    .filter(second -> !second.equals(primary))
                     .forEach(second -> notes.warn(
                             second.where(),
                             "replica " + second.where() + " says that it is a primary",
-                            "Whoever writes to it loses these writes once it is made a replica again",
-                            primary == null || facts.deployment().mode() == Deployment.Mode.CLUSTER
-                                    ? "If it lasts, make it a replica of the others' primary"
-                                    : second.line(
-                                            "REPLICAOF " + primary.address().host() + " "
-                                                    + primary.address().port())));
+                            "Applications may write to either one. The one that is made a replica loses all that only it has",
+                            primary == null
+                                            || !rivals.contains(primary)
+                                            || facts.deployment().mode() == Deployment.Mode.CLUSTER
+                                    ? "If it lasts, see which of them has the data before you make the other one its replica"
+                                    : new Rivals(facts, rivals).cure()));
+        }
+    }
+
+    /** A link that is up may lead to the primary of another group, whose address was reused. */
+    private static void foreignReplica(Facts facts, Notes notes) {
+        for (Copies shard : facts.shards()) {
+            Server primary = shard.primary();
+            ReplicationInfo leads = primary != null && says(primary, Role.PRIMARY)
+                    ? primary.node().info()
+                    : null;
+            if (primary == null || leads == null || facts.deployment().mode() == Deployment.Mode.CLUSTER) {
+                continue;
+            }
+            for (Server replica : shard.replicas()) {
+                ReplicationInfo info =
+                        says(replica, Role.REPLICA) ? replica.node().info() : null;
+                if (info != null
+                        && info.linkUp()
+                        && !info.position().history().equals(leads.position().history())
+                        && !info.position().history().equals(leads.parentHistory())
+                        && shard.all().noneMatch(own -> own.address().equals(info.primary()))) {
+                    notes.warn(
+                            replica.where(),
+                            "replica " + replica.where() + " follows another primary, " + info.primary(),
+                            "It serves that server's data, and they replace all data of " + shard.name()
+                                    + " if it takes over",
+                            "This replaces its copy of " + info.primary() + ", which then has one replica fewer:\n"
+                                    + Promotion.follow(replica, primary.address()));
+                }
+            }
         }
     }
 
@@ -105,46 +123,6 @@ final class FailoverRules {
         }
     }
 
-    /** Each copy may be the next primary, and all others must then be let in there. */
-    private static void passwordsDiffer(Facts facts, Notes notes) {
-        for (Copies shard : facts.shards()) {
-            for (Server next : shard.all().toList()) {
-                String password = next.settings().text(PASSWORD);
-                List<Server> shutOut = shard.all()
-                        .filter(other -> !other.equals(next)
-                                && other.settings().text("masteruser").isEmpty()
-                                && !other.settings().text(LOGIN).equals(password))
-                        .toList();
-                if (!shutOut.isEmpty()) {
-                    String who =
-                            shutOut.stream().map(other -> other.where().name()).collect(Collectors.joining(", "));
-                    notes.error(
-                            next.where(),
-                            "masterauth of " + who
-                                    + (password.isEmpty()
-                                            ? " is set, and this server has no password"
-                                            : " is not its requirepass"),
-                            "If it becomes the primary, these can never follow it, and hold old data for good",
-                            letIn(shard.primary(), next, shutOut));
-                }
-            }
-        }
-    }
-
-    /** Whoever has another password than the primary gets that one; else the others get to know it. */
-    private static String letIn(@Nullable Server primary, Server next, List<Server> shutOut) {
-        String usual = primary == null ? "" : primary.settings().text(PASSWORD);
-        if (primary != null && !usual.isEmpty() && !next.settings().is(PASSWORD, usual)) {
-            return copy(primary, next, PASSWORD);
-        }
-        return shutOut.stream().map(other -> copy(next, other, LOGIN)).collect(Collectors.joining("\n"));
-    }
-
-    private static String copy(Server from, Server to, String setting) {
-        return to.cli().copySetting(from.address(), PASSWORD, to.address(), setting) + " && "
-                + to.line("CONFIG REWRITE");
-    }
-
     private static void replicaWritable(Facts facts, Notes notes) {
         facts.servers()
                 .filter(server -> !server.isPrimary() && server.settings().is("replica-read-only", "no"))
@@ -154,55 +132,6 @@ final class FailoverRules {
                         "Who writes to it by mistake is told OK; nobody else sees the write, and it is gone after the next"
                                 + " full copy",
                         replica.set("replica-read-only", "yes")));
-    }
-
-    private static void memoryDiffers(Facts facts, Notes notes) {
-        for (Copies shard : facts.shards()) {
-            long most = shard.all().mapToLong(FailoverRules::memory).max().orElse(0);
-            shard.all()
-                    .filter(server -> memory(server) < most)
-                    .forEach(server -> notes.warn(
-                            server.where(),
-                            "its maxmemory is " + server.settings().text("maxmemory") + " bytes, less than others of "
-                                    + shard.name() + " have",
-                            "When it becomes the primary, it evicts keys or refuses writes that fitted before",
-                            server.set("maxmemory", most == Long.MAX_VALUE ? "0" : String.valueOf(most))));
-        }
-    }
-
-    private static long memory(Server server) {
-        long most = server.settings().number("maxmemory", 0);
-        return most == 0 ? Long.MAX_VALUE : most;
-    }
-
-    private static void settingsDiffer(Facts facts, Notes notes) {
-        for (Copies shard : facts.shards()) {
-            Server model = shard.all().findFirst().orElse(null);
-            List<String> differing = new ArrayList<>();
-            List<String> lines = new ArrayList<>();
-            for (String name : ALIKE) {
-                String usual = model == null ? "" : model.settings().text(name);
-                List<Server> others = shard.all()
-                        .filter(server -> !server.settings().text(name).equals(usual))
-                        .toList();
-                if (!others.isEmpty()) {
-                    Set<String> values = new TreeSet<>(Set.of(usual));
-                    others.forEach(server -> values.add(server.settings().text(name)));
-                    differing.add(name + " (" + String.join(" and ", values) + ")");
-                    others.forEach(server -> lines.add(
-                            name.equals(AT_START)
-                                    ? "In the file of " + server.where() + ", before a restart: " + name + " " + usual
-                                    : server.set(name, usual)));
-                }
-            }
-            if (!differing.isEmpty()) {
-                notes.warn(
-                        shard.where(),
-                        "its servers differ in " + String.join(", ", differing),
-                        "After a failover the application meets other rules than before",
-                        String.join("\n", lines));
-            }
-        }
     }
 
     private static void renamedCommands(Facts facts, Notes notes) {

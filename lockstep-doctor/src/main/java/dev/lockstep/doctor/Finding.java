@@ -11,8 +11,8 @@ import org.jspecify.annotations.Nullable;
  * @param server the address of the server that it is about; null if about none, or several
  * @param seen what the servers said
  * @param matters what is lost or old because of it, and when
- * @param cure what mends it. Lines for a shell, which begin with {@code redis-cli} or a variable for it, stand by themselves:
- *     they speak to the servers as the URI does, with its user and TLS, and take passwords from {@code REDISCLI_AUTH}
+ * @param cure what mends it. Lines for a shell, which call {@code redis-cli}, stand by themselves: they speak to the servers as
+ *     the URI does, with its user and TLS, and take passwords from {@code REDISCLI_AUTH}. Those that lose data begin with {@code #}
  */
 public record Finding(
         String code,

@@ -1,6 +1,7 @@
 package dev.lockstep.doctor;
 
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Electorate;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.SentinelView;
@@ -8,6 +9,7 @@ import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.SlotTable;
 import dev.lockstep.topology.Topology;
 import dev.lockstep.topology.TopologyWatcher;
+import dev.lockstep.topology.Trials;
 import java.util.ArrayList;
 import java.util.EnumSet;
 import java.util.HashMap;
@@ -48,7 +50,7 @@ final class Interview {
     Facts facts(Set<Ask> wanted, boolean patient, long now) {
         Set<Ask> questions = EnumSet.copyOf(wanted);
         if (deployment.mode() != Deployment.Mode.CLUSTER) {
-            questions.removeAll(Set.of(Ask.MAP, Ask.STATE));
+            questions.removeAll(Set.of(Ask.MAP, Ask.STATE, Ask.FUNCTIONS));
         }
         Topology seen = watcher.seen();
         String problem = seen.version() == 0 ? watcher.problem() : "";
@@ -60,15 +62,24 @@ final class Interview {
         List<CompletableFuture<Sentinel>> sentinels =
                 views.stream().map(view -> sentinel(view, questions, patient)).toList();
         List<Copies> told = shards.stream().map(CompletableFuture::join).toList();
+        List<Sentinel> heard = sentinels.stream().map(CompletableFuture::join).toList();
         return new Facts(
                 deployment,
                 now,
                 new Topology(seen.version(), told.stream().map(Copies::shard).toList()),
                 problem,
                 told,
-                sentinels.stream().map(CompletableFuture::join).toList(),
+                heard,
+                Electorate.of(views),
                 doubts(told),
+                questions.contains(Ask.SETTINGS) ? tried(told, heard) : Tried.NOTHING,
                 certificates.get());
+    }
+
+    private Tried tried(List<Copies> shards, List<Sentinel> sentinels) {
+        try (Trials trials = new Trials(watcher)) {
+            return Tried.by(trials, shards, sentinels);
+        }
     }
 
     private static SlotDoubts doubts(List<Copies> shards) {

@@ -18,6 +18,10 @@ record KnownBug(Release mended, Severity severity, Predicate<Server> shows, bool
     private static final String TRUNCATED =
             "If it dies while it writes a transaction to its file, writes after the restart may be lost in the next one";
 
+    private static final String SKIPPED =
+            "If its default user is restricted, it silently leaves out commands of its append-only file when it starts";
+    private static final String STALLS = "Connections may stall";
+
     static final List<KnownBug> ALL = List.of(
             redis(
                     "6.2.4",
@@ -44,12 +48,24 @@ record KnownBug(Release mended, Severity severity, Predicate<Server> shows, bool
                     "A slot that was moved may go back to its former node in a later failover, or when a node joins"),
             redis("7.2.3", KnownBug::replicates, "Replicas keep deleted files open, until their disk is full"),
             redis("7.2.6", KnownBug::isClustered, "Nodes of a cluster may crash"),
+            redis("8.2.7", KnownBug::replicates, STALLS),
+            redis("8.6.2", KnownBug::replicates, "A replica may crash during a full copy"),
+            redis("8.6.4", KnownBug::replicates, STALLS),
             rare("8.0.11", set("appendonly"), TRUNCATED),
+            rare("8.0.11", set("appendonly"), SKIPPED),
             rare(
                     "8.1.2",
                     KnownBug::replicates,
                     "While clients are paused, as in a planned failover, some commands may be executed all the same"),
             rare("8.1.10", set("appendonly"), TRUNCATED),
+            rare("8.1.10", set("appendonly"), SKIPPED),
+            rare("9.0.6", set("appendonly"), TRUNCATED),
+            rare("9.0.6", set("appendonly"), SKIPPED),
+            rare(
+                    "9.1.1",
+                    set("dual-channel-replication-enabled"),
+                    "Full copies fail if hashes have fields that expire"),
+            ofSentinels("Valkey", "9.1.1", "A sentinel may crash in a coordinated failover"),
             ofSentinels(
                     "Valkey",
                     "9.0.1",

@@ -26,6 +26,9 @@ final class LossRules {
     /** Less than this is copied in some seconds. */
     private static final long MUCH_DATA = 1L << 30;
 
+    /** From Redis 7.0 on a replica may always be as far behind as the backlog is long. */
+    private static final int SHARED_BUFFER = 700;
+
     static final List<Rule> ALL = List.of(
             Rule.of("loss-now", Set.of(INFO), LossRules::lossNow),
             Rule.of("no-replica", Set.of(INFO), LossRules::noReplica).settling(),
@@ -93,34 +96,50 @@ final class LossRules {
     }
 
     private static void replicaBehind(Facts facts, Notes notes) {
-        facts.shards().stream().flatMap(shard -> shard.replicas().stream()).forEach(replica -> {
-            ReplicationInfo info = replica.node().info();
-            if (!replica.node().reachable() || info == null || info.role() == Role.PRIMARY || info.linkUp()) {
-                return;
-            }
-            if (info.syncInProgress()) {
-                notes.warn(
-                        replica.where(),
-                        "replica " + replica.where() + " is receiving a full copy from its primary",
-                        "Until that is done it cannot take over, and serves old data or none",
-                        "Wait for it; if it happens again and again, see backlog-small and replica-buffer-small");
-                return;
-            }
-            String since = info.linkDownSeconds() < 0 ? "" : " for " + info.linkDownSeconds() + " s";
-            notes.warn(
-                    replica.where(),
-                    "replica " + replica.where() + " has no link to its primary" + since + "; its log says why",
-                    "It serves old data, and lacks every write since if it takes over",
-                    "The end of its log says why: mostly its masterauth, or an address that it does not reach ("
-                            + info.primary() + ")");
-        });
+        facts.shards()
+                .forEach(shard -> shard.replicas().forEach(replica -> {
+                    ReplicationInfo info = replica.node().info();
+                    if (!replica.node().reachable() || info == null || info.role() == Role.PRIMARY || info.linkUp()) {
+                        return;
+                    }
+                    if (info.syncInProgress()) {
+                        notes.warn(
+                                replica.where(),
+                                "replica " + replica.where() + " is receiving a full copy from its primary"
+                                        + failingCopies(shard, replica),
+                                "Until that is done it cannot take over, and serves old data or none",
+                                "Wait for it; if it happens again and again, see its log, its disk, backlog-small and replica-buffer-small");
+                        return;
+                    }
+                    String since = info.linkDownSeconds() < 0 ? "" : " for " + info.linkDownSeconds() + " s";
+                    notes.warn(
+                            replica.where(),
+                            "replica " + replica.where() + " has no link to its primary" + since
+                                    + failingCopies(shard, replica) + "; its log says why",
+                            "It serves old data, and lacks every write since if it takes over",
+                            "The end of its log says why: mostly its masterauth, its disk, or an address that it does not reach ("
+                                    + info.primary() + ")");
+                }));
+    }
+
+    /** The end of a sentence about a replica that keeps asking for copies and has loaded none; empty for any other. */
+    static String failingCopies(Copies shard, Server replica) {
+        Server primary = shard.primary();
+        ReplicationInfo leads = primary == null ? null : primary.node().info();
+        if (primary == null || leads == null) {
+            return "";
+        }
+        long begun = primary.info().number("sync_full", 0);
+        boolean waits = leads.replicas().stream()
+                .anyMatch(attached -> attached.address().equals(replica.address()) && attached.offset() == 0);
+        return waits && begun > shard.replicas().size() + 1
+                ? "; it has not loaded a full copy, and its primary has begun " + begun + " of them"
+                : "";
     }
 
     private static void emptyRestart(Facts facts, Notes notes) {
         facts.primaries()
-                .filter(primary -> !primary.attached().isEmpty()
-                        && primary.settings().is("save", "")
-                        && primary.settings().is("appendonly", "no"))
+                .filter(primary -> !primary.attached().isEmpty() && Targets.keepsNothing(primary))
                 .forEach(primary -> {
                     String supervisor = primary.info().text("process_supervised");
                     boolean restarted = primary.info().is("process_id", "1")
@@ -129,7 +148,8 @@ final class LossRules {
                             + (restarted ? ", and something restarts it by itself" : "");
                     String matters = "If it is restarted before a replica has taken over, it comes back empty, and its"
                             + " replicas empty themselves after it";
-                    String cure = primary.set("appendonly", "yes");
+                    String cure = "This needs room on the disks, and a fork of each server:\n"
+                            + facts.targets(primary).set(Targets.APPENDS);
                     if (restarted) {
                         notes.error(primary.where(), seen, matters, cure);
                     } else {
@@ -147,8 +167,11 @@ final class LossRules {
                         "min-replicas-to-write is 0",
                         "Cut off from its replicas it goes on confirming writes, and all of them are lost when it is"
                                 + " replaced",
-                        "With this it refuses writes while no replica is there:\n"
-                                + primary.set("min-replicas-to-write", "1")));
+                        new Cure()
+                                .choice(
+                                        "To refuse all writes whenever no replica is there",
+                                        primary.set(Targets.NEEDED_REPLICAS, "1"))
+                                .toString()));
     }
 
     private static void backlogSmall(Facts facts, Notes notes) {
@@ -164,15 +187,32 @@ final class LossRules {
                                 + Server.bytes(primary.written()) + " a second",
                         "A replica that was away for " + backlog / Math.max(1, primary.written())
                                 + " s has to copy everything, and cannot take over meanwhile",
-                        primary.set("repl-backlog-size", Server.megabytes(2 * ABSENCE_SECONDS * primary.written())));
+                        moreBacklog(primary, backlog, 2 * ABSENCE_SECONDS * primary.written()));
             }
         });
+    }
+
+    /** A backlog counts towards maxmemory, so a larger one alone could make the server evict keys or refuse writes. */
+    private static String moreBacklog(Server primary, long present, long wanted) {
+        String larger = primary.set("repl-backlog-size", Server.megabytes(wanted));
+        long limit = Targets.limit(primary);
+        return limit == Long.MAX_VALUE
+                ? "This takes " + Server.bytes(wanted) + " of memory:\n" + larger
+                : new Cure()
+                        .choice(
+                                "The backlog counts towards maxmemory. Raise that by " + Server.bytes(wanted - present)
+                                        + " first, or this evicts keys or stops writes",
+                                larger)
+                        .toString();
     }
 
     private static void replicaBufferSmall(Facts facts, Notes notes) {
         facts.primaries().forEach(primary -> {
             Matcher limit = BUFFER.matcher(primary.settings().text("client-output-buffer-limit") + " ");
             long bytes = limit.find() ? Long.parseLong(limit.group(1)) : 0;
+            if (bytes > 0 && Release.of(primary.info()).line() >= SHARED_BUFFER) {
+                bytes = Math.max(bytes, primary.settings().number("repl-backlog-size", 0));
+            }
             if (bytes > 0 && bytes / ABSENCE_SECONDS < primary.written()) {
                 notes.warn(
                         primary.where(),

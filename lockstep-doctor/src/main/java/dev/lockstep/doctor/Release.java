@@ -10,10 +10,15 @@ import java.util.regex.Pattern;
  * @param line the first two numbers, of 7.0.15 the 700: what comes behind changes no format
  * @param patch the third number
  */
-record Release(String product, int line, int patch) implements Comparable<Release> {
+record Release(String product, int line, int patch) {
 
     private static final Pattern NUMBERS = Pattern.compile("(\\d{1,6})\\.(\\d{1,2})(?:\\.(\\d{1,6}))?.*");
     private static final int LINES = 100;
+
+    /** The last lines whose snapshots the other product reads. */
+    private static final int COMMON_REDIS = 702;
+
+    private static final int COMMON_VALKEY = 801;
 
     static final Comparator<Release> BY_PATCH = Comparator.comparingInt(Release::patch);
 
@@ -34,10 +39,13 @@ record Release(String product, int line, int patch) implements Comparable<Releas
                 : new Release(product, 0, 0);
     }
 
-    /** By its line: servers of one line understand each other, whatever their products are. */
-    @Override
-    public int compareTo(Release other) {
-        return Integer.compare(line, other.line);
+    /** Whether it loads the snapshots of a primary of that release. */
+    boolean canFollow(Release primary) {
+        if (product.equals(primary.product)) {
+            return line >= primary.line;
+        }
+        int common = primary.product.equals("Valkey") ? COMMON_VALKEY : COMMON_REDIS;
+        return primary.line <= common && line >= Math.min(primary.line, COMMON_REDIS);
     }
 
     @Override

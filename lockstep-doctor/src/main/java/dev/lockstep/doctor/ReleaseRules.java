@@ -25,16 +25,23 @@ final class ReleaseRules {
     private static void differ(Facts facts, Notes notes) {
         for (Copies shard : facts.shards()) {
             shard.all()
-                    .max((one, other) -> release(one).compareTo(release(other)))
-                    .ifPresent(newest -> shard.all()
-                            .filter(server -> release(server).compareTo(release(newest)) < 0)
-                            .forEach(server -> notes.warn(
-                                    server.where(),
-                                    "it runs " + release(server) + ", and " + newest.where() + " runs "
-                                            + release(newest),
-                                    "An older server cannot read what a newer primary sends, and stays without data when that"
-                                            + " one leads",
-                                    "Update replicas first, the primary last, and this one now")));
+                    .forEach(
+                            server -> shard.all()
+                                    .filter(other -> !release(server).canFollow(release(other)))
+                                    .max(Comparator.comparingInt(
+                                            other -> release(other).line()))
+                                    .ifPresent(
+                                            other -> notes.warn(
+                                                    server.where(),
+                                                    "it runs " + release(server) + ", and " + other.where() + " runs "
+                                                            + release(other),
+                                                    "It cannot read what that server sends, and stays without data while that one is the primary",
+                                                    release(server)
+                                                                    .product()
+                                                                    .equals(release(other)
+                                                                            .product())
+                                                            ? "Update replicas first, the primary last, and this one now"
+                                                            : "Run one product on all servers. Redis from 7.4 on and Valkey from 9.0 on have formats of their own")));
         }
     }
 

@@ -46,6 +46,7 @@ record Rule(String code, boolean passing, boolean settles, Set<Ask> needs, Look 
                         ClusterRules.ALL,
                         LossRules.ALL,
                         FailoverRules.ALL,
+                        SamenessRules.ALL,
                         SentinelRules.ALL,
                         ReleaseRules.ALL,
                         TlsRules.ALL)
@@ -70,17 +71,24 @@ record Rule(String code, boolean passing, boolean settles, Set<Ask> needs, Look 
         return ordered(rules.stream().flatMap(rule -> rule.findings(facts).stream()));
     }
 
-    /** The same without what passes by itself, such as an answer that comes late: what was not found before, too. */
+    /**
+     * The same without what passes by itself, such as an answer that comes late. The findings about a replica count as one:
+     * a replica whose full copy fails again and again is silent at one moment, and without a link at the next.
+     */
     static List<Finding> lasting(List<Rule> rules, Facts facts, Facts before) {
         Facts since = facts.since(before);
-        return ordered(rules.stream().flatMap(rule -> {
-            List<Finding> found = rule.findings(since);
-            List<Finding> earlier = rule.passing && !found.isEmpty() ? rule.findings(before) : found;
-            return found.stream()
-                    .filter(finding -> earlier.stream()
-                            .anyMatch(other -> Objects.equals(finding.server(), other.server())
-                                    && finding.where().equals(other.where())));
-        }));
+        List<Finding> earlier = findings(present(), before);
+        return ordered(rules.stream()
+                .flatMap(rule -> rule.findings(since).stream()
+                        .filter(finding ->
+                                !rule.passing || earlier.stream().anyMatch(other -> goesOn(other, finding)))));
+    }
+
+    private static boolean goesOn(Finding earlier, Finding now) {
+        boolean ofReplica = earlier.code().startsWith("replica-") && now.code().startsWith("replica-");
+        return (ofReplica || earlier.code().equals(now.code()))
+                && Objects.equals(now.server(), earlier.server())
+                && now.where().equals(earlier.where());
     }
 
     private static List<Finding> ordered(Stream<Finding> findings) {

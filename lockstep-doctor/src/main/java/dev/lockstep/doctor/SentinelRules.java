@@ -7,7 +7,8 @@ import static dev.lockstep.doctor.Ask.VOTE;
 import dev.lockstep.doctor.Rule.Notes;
 import dev.lockstep.topology.Electorate;
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.SentinelView;
+import dev.lockstep.topology.RedisCli;
+import dev.lockstep.topology.Shard;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -15,6 +16,7 @@ import java.util.stream.Collectors;
 /** Whether the sentinels agree, and can agree on a failover. */
 final class SentinelRules {
 
+    private static final String DOWN_AFTER = "down-after-milliseconds";
     private static final int ENOUGH = 3;
     /** Until a sentinel connects to a new primary. */
     private static final long SLOW_TO_CONNECT_MILLIS = 1_000;
@@ -28,6 +30,7 @@ final class SentinelRules {
             Rule.now("sentinel-differs", Set.of(), SentinelRules::differs),
             Rule.now("sentinel-doubts", Set.of(), SentinelRules::doubts),
             Rule.now("dead-sentinels", Set.of(), SentinelRules::deadSentinels),
+            Rule.of("sentinel-cannot-vote", Set.of(), SentinelRules::cannotVote),
             Rule.of("few-sentinels", Set.of(), SentinelRules::fewSentinels),
             Rule.of("sentinel-settings-differ", Set.of(GROUP), SentinelRules::settingsDiffer),
             Rule.of("down-after", Set.of(GROUP), SentinelRules::downAfter),
@@ -36,21 +39,36 @@ final class SentinelRules {
 
     private SentinelRules() {}
 
-    private static List<SentinelView> views(Facts facts) {
-        return facts.sentinels().stream().map(Sentinel::view).toList();
-    }
-
-    /** What to do about sentinels that are missed, with the lines that have the others forget them. */
-    private static String forget(Facts facts) {
-        Electorate electorate = Electorate.of(views(facts));
-        List<NodeAddress> answering = views(facts).stream()
-                .filter(SentinelView::reachable)
-                .map(SentinelView::address)
+    /** What to do about sentinels that are missed. */
+    private static String missed(Facts facts) {
+        Electorate electorate = facts.electorate();
+        Cure cure = new Cure().then(electorate.count());
+        if (electorate.silent() > 0) {
+            cure.then("Start those that do not answer, each with the configuration file that it wrote");
+        }
+        if (facts.topology().shards().stream()
+                .map(Shard::primary)
+                .anyMatch(primary -> primary == null || !primary.reachable())) {
+            return cure.then(
+                            "Do not reset a sentinel now: without a primary to ask, it would forget the replicas for good")
+                    .toString();
+        }
+        List<NodeAddress> answering = facts.sentinels().stream()
+                .filter(sentinel -> sentinel.view().reachable())
+                .map(Sentinel::address)
                 .toList();
-        return electorate.count() + "; " + electorate.cure() + ":\n"
-                + String.join(
-                        "\n",
-                        facts.cli().forget(String.valueOf(facts.deployment().primaryName()), answering));
+        String reset = String.join(
+                "\n", facts.cli().forget(String.valueOf(facts.deployment().primaryName()), answering));
+        if (electorate.replaced() > 0) {
+            cure.then(electorate.cure() + ":").then(reset);
+        } else if (electorate.silent() > 0) {
+            cure.choice(
+                    "If they are gone for good, start new ones instead, and have the others forget the old ones",
+                    reset);
+        } else {
+            cure.then("See whether they reach each other, log in at each other, and are as many as their quorum");
+        }
+        return cure.toString();
     }
 
     /** One sentinel that could get a failover agreed upon is enough: it has asked the others. */
@@ -63,7 +81,7 @@ final class SentinelRules {
                             "the sentinels could not agree to a failover: "
                                     + sentinel.noQuorum().replaceFirst("\\.$", ""),
                             "When the primary dies, no failover begins",
-                            forget(facts)));
+                            missed(facts)));
         }
     }
 
@@ -110,13 +128,30 @@ final class SentinelRules {
 
     /** Those that came back as somebody else, so that nobody can bring back who they were. */
     private static void deadSentinels(Facts facts, Notes notes) {
-        Electorate electorate = Electorate.of(views(facts));
+        Electorate electorate = facts.electorate();
         if (electorate.answering() > 0 && electorate.replaced() > 0) {
             notes.warn(
                     Place.SENTINELS,
                     "the sentinels count " + electorate.replaced() + " that do not exist any more",
                     "A failover needs a majority of all that are counted, the dead ones too",
-                    forget(facts));
+                    missed(facts));
+        }
+    }
+
+    /** SENTINEL CKQUORUM counts such a sentinel, since it answers pings. */
+    private static void cannotVote(Facts facts, Notes notes) {
+        for (Sentinel sentinel : facts.sentinels()) {
+            String user = facts.tried().withoutVote().get(sentinel.address());
+            if (user != null) {
+                String grant = "ACL SETUSER " + RedisCli.quoted(user) + " '+sentinel|is-master-down-by-addr'";
+                notes.error(
+                        sentinel.where(),
+                        "its user " + user + ", as whom the other sentinels call it, may not ask it for a vote",
+                        "It counts as a voter and never votes. With too few votes no failover begins",
+                        facts.cli().atSentinel(sentinel.address(), grant) + " && "
+                                + facts.cli().atSentinel(sentinel.address(), "SENTINEL FLUSHCONFIG")
+                                + "\nIf its users come from an aclfile, add the right there too");
+            }
         }
     }
 
@@ -132,14 +167,14 @@ final class SentinelRules {
     }
 
     private static void settingsDiffer(Facts facts, Notes notes) {
-        for (String name : List.of("quorum", "down-after-milliseconds", "failover-timeout")) {
-            List<String> values = facts.sentinels().stream()
+        for (String name : List.of("quorum", DOWN_AFTER, "failover-timeout")) {
+            List<String> different = facts.sentinels().stream()
                     .map(sentinel -> sentinel.group().text(name))
                     .sorted()
+                    .distinct()
                     .toList();
-            List<String> different = values.stream().distinct().toList();
             if (different.size() > 1) {
-                String usual = values.get(values.size() / 2);
+                String usual = target(facts, name);
                 notes.warn(
                         Place.SENTINELS,
                         "they differ in " + name + ": " + String.join(" and ", different),
@@ -152,11 +187,22 @@ final class SentinelRules {
         }
     }
 
+    /** What most sentinels have, unless that is a finding, too. Two rules take it from here, so that their cures agree. */
+    private static String target(Facts facts, String name) {
+        long[] values = facts.sentinels().stream()
+                .mapToLong(sentinel -> sentinel.group().number(name, 0))
+                .sorted()
+                .toArray();
+        long median = values[values.length / 2];
+        boolean unfit = name.equals(DOWN_AFTER) && (median > LONG_MILLIS || median <= SLOW_TO_CONNECT_MILLIS);
+        return Long.toString(unfit ? USUAL_MILLIS : median);
+    }
+
     private static void downAfter(Facts facts, Notes notes) {
         for (Sentinel sentinel : facts.sentinels()) {
-            long millis = sentinel.group().number("down-after-milliseconds", USUAL_MILLIS);
+            long millis = sentinel.group().number(DOWN_AFTER, USUAL_MILLIS);
             String seen = "down-after-milliseconds is " + millis;
-            String cure = sentinel.set("down-after-milliseconds", String.valueOf(USUAL_MILLIS));
+            String cure = sentinel.set(DOWN_AFTER, target(facts, DOWN_AFTER));
             if (millis > LONG_MILLIS) {
                 notes.warn(
                         sentinel.where(),

@@ -1,5 +1,6 @@
 package dev.lockstep.doctor;
 
+import dev.lockstep.topology.Equipment;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.RedisCli;
@@ -7,6 +8,7 @@ import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.SlotTable;
 import java.util.List;
 import java.util.Locale;
+import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -17,6 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param cli for lines that people type
  * @param info its {@code INFO}
  * @param settings its {@code CONFIG GET *}
+ * @param libraries the code of its functions, by the name of the library; only in a cluster
  * @param written how many bytes a second it writes to its replication stream
  * @param clockAhead by how many milliseconds its clock is ahead of the one here
  * @param unknown commands that it does not know under their usual names
@@ -29,6 +32,8 @@ record Server(
         Told told,
         Fields info,
         Fields settings,
+        Equipment equipment,
+        Map<String, String> libraries,
         long written,
         long clockAhead,
         Set<String> unknown,
@@ -38,6 +43,12 @@ record Server(
     /** Enough for a first full copy of not much data, and for sentinels to make a former primary a replica. */
     private static final long NEW_SECONDS = 20;
 
+    /** One that answers nothing. */
+    static Server silent(Node node, RedisCli cli, Told nothing) {
+        Equipment none = new Equipment(List.of(), "");
+        return new Server(node, cli, nothing, Fields.NONE, Fields.NONE, none, Map.of(), 0, 0, Set.of(), null, false);
+    }
+
     /** The same with what it has written since an earlier answer. */
     Server since(@Nullable Server before, long nanos) {
         String offset = "master_repl_offset";
@@ -45,7 +56,8 @@ record Server(
                 ? 0
                 : info.number(offset, 0) - before.info.number(offset, 0);
         long aSecond = (long) (Math.max(0, bytes) * 1e9 / Math.max(1, nanos));
-        return new Server(node, cli, told, info, settings, aSecond, clockAhead, unknown, slots, shutOut);
+        return new Server(
+                node, cli, told, info, settings, equipment, libraries, aSecond, clockAhead, unknown, slots, shutOut);
     }
 
     Place where() {
@@ -75,6 +87,22 @@ record Server(
                         .toList();
     }
 
+    /** How many replicas count for {@code min-replicas-to-write}. */
+    long goodReplicas() {
+        return info.number("min_slaves_good_slaves", attached().size());
+    }
+
+    /** How many keys it has in all databases; -1 if that is not known. */
+    long keys() {
+        if (!info.is("loading", "0")) {
+            return -1;
+        }
+        return info.values().entrySet().stream()
+                .filter(line -> line.getKey().matches("db\\d+"))
+                .mapToLong(line -> Long.parseLong(line.getValue().replaceFirst("keys=(\\d+).*", "$1")))
+                .sum();
+    }
+
     /** A line for a shell that has this server carry out a command. */
     String line(String command) {
         return cli.at(address(), command);
@@ -82,7 +110,25 @@ record Server(
 
     /** A line for a shell that changes a setting of this server, and keeps the change over a restart. */
     String set(String name, String value) {
-        return line("CONFIG SET " + name + " " + RedisCli.quoted(value)) + " && " + line("CONFIG REWRITE");
+        return keeping(line("CONFIG SET " + name + " " + RedisCli.quoted(value)));
+    }
+
+    /** A line that changes this server, with what keeps the change over a restart, or the warning that nothing does. */
+    String keeping(String change) {
+        return info.is("config_file", "")
+                ? change + "\n" + where()
+                        + " has no configuration file: make this change in its start command too, or a restart undoes it"
+                : change + " && " + line("CONFIG REWRITE");
+    }
+
+    /** As {@link #keeping}, for a change of its users. */
+    String keepingUsers(String change) {
+        return settings.text("aclfile").isEmpty() ? keeping(change) : change + " && " + line("ACL SAVE");
+    }
+
+    /** Whether the last command of this line goes to this server. */
+    boolean isChangedBy(String line) {
+        return line.startsWith(line(""), line.lastIndexOf("redis-cli "));
     }
 
     /** A size as settings take it, rounded up. */

@@ -11,6 +11,7 @@ import dev.lockstep.topology.SlotRange;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -35,8 +36,14 @@ final class ServingRules {
     private static void noPrimary(Facts facts, Notes notes) {
         String matters = "No application can write, and most cannot read";
         if (!facts.problem().isEmpty()) {
+            String cures = facts.shards().stream()
+                    .flatMap(shard -> Silence.ofPrimary(facts, shard).stream())
+                    .collect(Collectors.joining("\n"));
             notes.error(
-                    Place.DEPLOYMENT, facts.problem(), matters, "Mend what is named here; other findings may say why");
+                    Place.DEPLOYMENT,
+                    facts.problem(),
+                    matters,
+                    cures.isEmpty() ? "Mend what is named here; other findings may say why" : cures);
             return;
         }
         for (Copies shard : facts.shards()) {
@@ -59,7 +66,8 @@ final class ServingRules {
                     primary == null ? shard.where() : primary.where(),
                     "no primary answers" + whose + why,
                     empty ? "No key is concerned" : matters,
-                    "Start it, or see why no replica takes over: the other findings may say it");
+                    Silence.ofPrimary(facts, shard)
+                            .orElse("Start it, or see why no replica takes over: the other findings may say it"));
         }
     }
 
@@ -67,7 +75,7 @@ final class ServingRules {
         facts.shards().stream()
                 .flatMap(shard -> Stream.ofNullable(shard.primary()))
                 .forEach(primary -> {
-                    for (WriteCheck.Refusal refusal : new WriteCheck(primary).refusals()) {
+                    for (WriteCheck.Refusal refusal : facts.writeCheck(primary).refusals()) {
                         notes.error(
                                 primary.where(),
                                 "primary " + primary.where() + " refuses writes. " + refusal.error(),
@@ -86,13 +94,16 @@ final class ServingRules {
                         notes.warn(
                                 replica.where(),
                                 "replica " + replica.where()
-                                        + silence(replica.node().problem()),
+                                        + silence(replica.node().problem())
+                                        + LossRules.failingCopies(shard, replica),
                                 well
                                         ? "Nobody here reads from it, or reaches it once it is the primary"
                                         : "It can neither serve nor take over",
                                 well
                                         ? "Have it announce an address that everybody reaches"
-                                        : "Start it, or see why it is not reached from here");
+                                        : Silence.whileItRuns(replica)
+                                                .orElse(
+                                                        "Start it, or see why it is not reached from here. If it runs, its log says why"));
                     });
         }
     }
@@ -104,22 +115,22 @@ final class ServingRules {
 
     private static void saveFailed(Facts facts, Notes notes) {
         facts.servers().forEach(server -> {
-            List<String> unsaved = new WriteCheck(server).unsaved();
+            List<String> unsaved = facts.writeCheck(server).unsaved();
             if (!unsaved.isEmpty()) {
                 notes.warn(
                         server.where(),
                         server.where() + " could not save its data to disk (" + String.join(":err, ", unsaved)
                                 + ":err)",
                         "A restart brings old data back, and as a primary it may refuse writes for it (MISCONF)",
-                        WriteCheck.LOG);
+                        facts.writeCheck(server).saveAgain());
             }
         });
     }
 
     private static void memoryFull(Facts facts, Notes notes) {
         facts.primaries().forEach(primary -> {
-            WriteCheck check = new WriteCheck(primary);
-            if (check.evictsNothing() && check.used() > check.most() / 10 * 9 && check.used() <= check.most()) {
+            WriteCheck check = facts.writeCheck(primary);
+            if (check.isNearlyFull() && check.used() <= check.most()) {
                 notes.warn(
                         primary.where(),
                         "it uses " + Server.bytes(check.used()) + " of " + Server.bytes(check.most())
@@ -142,7 +153,10 @@ final class ServingRules {
                         "maxmemory-policy is " + primary.settings().text("maxmemory-policy")
                                 + ", and no key of a database has a time to live",
                         "It can evict none of them: once its memory is full, it refuses writes (OOM)",
-                        "Give keys a time to live, or:\n" + primary.set("maxmemory-policy", "allkeys-lru")));
+                        new Cure()
+                                .then("Give keys a time to live")
+                                .choice(WriteCheck.EVICT, primary.set("maxmemory-policy", "allkeys-lru"))
+                                .toString()));
     }
 
     private static void clientsFull(Facts facts, Notes notes) {
@@ -162,12 +176,11 @@ final class ServingRules {
 
     private static void openToAll(Facts facts, Notes notes) {
         facts.servers()
-                .filter(server -> server.settings().text("requirepass").isEmpty()
-                        && server.settings().is("protected-mode", "no")
+                .filter(server -> facts.tried().open().contains(server.address())
                         && !server.address().isLoopback())
                 .forEach(server -> notes.error(
                         server.where(),
-                        "it has no password, and protected-mode is no",
+                        "it serves clients that have not logged in, and protected-mode is no",
                         "Whoever reaches its port reads, changes and deletes everything",
                         "Give all servers the same requirepass and masterauth, and bind them to an inner network"));
     }

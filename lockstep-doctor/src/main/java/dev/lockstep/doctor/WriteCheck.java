@@ -1,13 +1,16 @@
 package dev.lockstep.doctor;
 
+import static dev.lockstep.doctor.Targets.NEEDED_REPLICAS;
+
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
 /** Whether a server takes writes as a primary, by what it tells of itself: no write is tried. */
-record WriteCheck(Server server) {
+record WriteCheck(Server server, Targets targets) {
 
-    private static final String NEEDED_REPLICAS = "min-replicas-to-write";
+    static final String EVICT = "Or, if it is only a cache, let it delete any key to make room";
+
     private static final String STOPS_WITHOUT_SAVES = "stop-writes-on-bgsave-error";
     private static final String SAVES = "save";
     private static final String GOOD_REPLICAS = "min_slaves_good_slaves"; // only there if some are needed
@@ -43,7 +46,8 @@ record WriteCheck(Server server) {
         if (good < needed) {
             refusals.add(new Refusal(
                     "NOREPLICAS: " + good + " replicas are in step, and " + NEEDED_REPLICAS + " is " + needed,
-                    "Bring the replicas back, or:\n" + server.set(NEEDED_REPLICAS, String.valueOf(good))));
+                    "Bring the replicas back. Or ask for fewer, so that fewer copies protect each write:\n"
+                            + targets.set(NEEDED_REPLICAS)));
         }
         if (evictsNothing() && used() > most()) {
             refusals.add(new Refusal(
@@ -52,10 +56,18 @@ record WriteCheck(Server server) {
                     moreMemory()));
         }
         if (stopsWithoutSaves()) {
-            refusals.add(new Refusal("MISCONF: its last save to disk failed (" + SNAPSHOT + ":err)", LOG));
+            refusals.add(new Refusal(
+                    "MISCONF: its last save to disk failed (" + SNAPSHOT + ":err)",
+                    new Cure()
+                            .then(saveAgain())
+                            .choice(
+                                    "Or let it accept writes that a restart will lose",
+                                    server.line("CONFIG SET " + STOPS_WITHOUT_SAVES + " no"))
+                            .toString()));
         }
         if (stopsWithoutAppending()) {
-            refusals.add(new Refusal("MISCONF: it cannot write its append-only file (" + APPENDED + ":err)", LOG));
+            refusals.add(
+                    new Refusal("MISCONF: it cannot write its append-only file (" + APPENDED + ":err)", saveAgain()));
         }
         if (info.is("loading", "1")) {
             refusals.add(new Refusal("LOADING: it is reading its data from disk", "Wait until it has read it"));
@@ -63,9 +75,19 @@ record WriteCheck(Server server) {
         return refusals;
     }
 
-    static final String LOG =
-            "Its log says why: mostly a full disk, a folder that it may not write to, or memory that it may"
-                    + " not reserve (vm.overcommit_memory=1)";
+    /** What to do about a failed save. */
+    String saveAgain() {
+        String folder = server.settings().text("dir");
+        boolean appends = server.info().is(APPENDED, "err") || server.info().is(REWRITTEN, "err");
+        return new Cure()
+                .then(
+                        "Repair that on its machine. Its log says why: mostly "
+                                + (folder.isEmpty() ? "its folder" : folder)
+                                + " is full or may not be written to, or the server may not reserve memory (vm.overcommit_memory=1). Then:")
+                .then(server.info().is(SNAPSHOT, "err") ? server.line("BGSAVE SCHEDULE") : "")
+                .then(appends ? server.line("BGREWRITEAOF") : "")
+                .toString();
+    }
 
     /** What it could not save, by the fields of its INFO, though nothing says that it refuses writes for it. */
     List<String> unsaved() {
@@ -99,6 +121,10 @@ record WriteCheck(Server server) {
         return server.info().number("maxmemory", 0);
     }
 
+    boolean isNearlyFull() {
+        return evictsNothing() && used() > most() / 10 * 9;
+    }
+
     /** Whether it may use so much memory and no more, and would not make room by itself. */
     boolean evictsNothing() {
         String policy = server.info().text("maxmemory_policy");
@@ -113,7 +139,9 @@ record WriteCheck(Server server) {
     }
 
     String moreMemory() {
-        return server.set("maxmemory", Server.megabytes(2 * most())) + "\nOr, for a cache:\n"
-                + server.set("maxmemory-policy", "allkeys-lru");
+        return new Cure()
+                .then(targets.moreMemory())
+                .choice(EVICT, server.set("maxmemory-policy", "allkeys-lru"))
+                .toString();
     }
 }

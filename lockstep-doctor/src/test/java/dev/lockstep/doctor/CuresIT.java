@@ -1,145 +1,133 @@
 package dev.lockstep.doctor;
 
+import static dev.lockstep.doctor.Shell.SECRET;
+import static dev.lockstep.doctor.Shell.WATCHER;
 import static org.assertj.core.api.Assertions.assertThat;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
+import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.topology.Deployment;
-import java.io.File;
+import dev.lockstep.topology.Deployment.Mode;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
-import java.util.Map;
-import java.util.Optional;
+import java.util.Random;
+import java.util.SplittableRandom;
+import java.util.function.UnaryOperator;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
+import org.junit.jupiter.params.provider.MethodSource;
 
-/**
- * The lines that a finding gives, pasted into a shell. Skipped where there is no {@code redis-cli}: neither beside the server that
- * the tests run on, nor on the PATH.
- */
+/** Broken deployments, the lines of their findings pasted once from top to bottom: all is well then, and no key is gone. */
+@Tag("long")
 class CuresIT {
 
-    private static final String SECRET = "data-s3cret";
-    private static final String WATCHER = "watch-s3cret";
-
-    private static Path folder;
-
-    @BeforeAll
-    static void find() {
-        String server = System.getProperty("lockstep.server-bin", "");
-        Stream<Path> folders = Stream.concat(
-                Stream.of(server)
-                        .filter(file -> !file.isEmpty())
-                        .map(file -> Path.of(file).toAbsolutePath().getParent()),
-                Stream.of(System.getenv("PATH").split(File.pathSeparator, -1)).map(Path::of));
-        Optional<Path> found = folders.filter(each -> Files.isExecutable(each.resolve("redis-cli")))
-                .findFirst();
-        assumeTrue(found.isPresent(), "there is no redis-cli");
-        folder = found.get();
+    /** The usual ways to protect servers. */
+    enum SetUp {
+        NO_PASSWORD,
+        REQUIREPASS,
+        ACL_FILE,
+        USER_AND_TLS
     }
 
-    private static Report examine(LocalDeployment servers) {
-        return Doctor.examine(Deployment.parse(servers.uri(), Map.of()).toBuilder()
-                .connectTimeout(Duration.ofSeconds(5))
-                .timeout(Duration.ofSeconds(60))
-                .build());
-    }
+    @TempDir
+    Path folder;
 
-    private static List<String> codes(Report report) {
-        return report.findings().stream()
-                .filter(finding -> finding.severity() != Severity.NOTE)
-                .map(Finding::code)
-                .toList();
-    }
-
-    private static void paste(String line) {
-        assertThat(line)
-                .matches("(REDISCLI_AUTH=\"\\$REDIS_SENTINEL_PASSWORD\" )?redis-cli .*")
-                .doesNotContain(SECRET, WATCHER);
-        try {
-            ProcessBuilder shell = new ProcessBuilder("sh", "-c", line).redirectErrorStream(true);
-            shell.environment().put("REDISCLI_AUTH", SECRET);
-            shell.environment().put("REDIS_SENTINEL_PASSWORD", WATCHER);
-            shell.environment().merge("PATH", folder.toString(), (path, first) -> first + File.pathSeparator + path);
-            Process process = shell.start();
-            process.getOutputStream().close();
-            String out = new String(process.getInputStream().readAllBytes());
-            assertThat(process.waitFor()).as(line + "\n" + out).isZero();
-            assertThat(out).as(line).doesNotContainIgnoringCase("error").doesNotContain("ERR", "NOAUTH", "NOPERM");
-        } catch (IOException e) {
-            throw new IllegalStateException(line, e);
-        } catch (InterruptedException e) {
-            throw new IllegalStateException(e);
-        }
-    }
-
-    /** What mends one thing may show another one, so as often as a patient user would. */
-    private static void assertCured(LocalDeployment servers, String... expected) {
-        Report report = examine(servers);
-        assertThat(codes(report)).as(report.toString()).contains(expected);
-        for (int i = 0; i < 3 && !codes(report).isEmpty(); i++) {
-            report.findings().stream()
-                    .filter(finding -> finding.severity() != Severity.NOTE)
-                    .flatMap(finding -> finding.cure().lines())
-                    .filter(line -> line.contains("redis-cli"))
-                    .forEach(CuresIT::paste);
-            report = examine(servers);
-        }
-        assertThat(codes(report)).as(report.toString()).isEmpty();
+    @Test
+    void of_a_group_with_every_trouble() throws IOException {
+        cure(Mode.SENTINEL, SetUp.USER_AND_TLS, all -> all);
     }
 
     @Test
-    void of_servers_with_a_user_passwords_and_tls() {
-        LocalRedis plan = LocalRedis.sentinel()
-                .user("app", SECRET)
-                .sentinelPassword(WATCHER)
-                .tls(true);
-        try (LocalDeployment group = plan.downAfter(Duration.ofSeconds(59)).start()) {
-            LocalServer primary = group.primary();
-            primary.command("CONFIG", "SET", "save", "");
-            primary.command("CONFIG", "SET", "appendonly", "no");
-            primary.command("CONFIG", "SET", "min-replicas-to-write", "5");
-            primary.command("CONFIG", "SET", "maxmemory", "1gb");
-            primary.command("CONFIG", "SET", "repl-ping-replica-period", "70");
-            for (LocalServer replica : group.replicas()) {
-                replica.command("CONFIG", "SET", "replica-priority", "0");
-                replica.command("CONFIG", "SET", "replica-read-only", "no");
+    void of_a_cluster_with_every_trouble() throws IOException {
+        cure(Mode.CLUSTER, SetUp.ACL_FILE, all -> all);
+    }
+
+    /** None unless {@code -Dlockstep.deployments=N} asks for a campaign. */
+    static Stream<Arguments> setUps() {
+        return Stream.of(Mode.values())
+                .filter(mode -> Integer.getInteger("lockstep.deployments", 0) > 0)
+                .flatMap(mode -> Stream.of(SetUp.values()).map(setUp -> Arguments.of(mode, setUp)));
+    }
+
+    @ParameterizedTest(allowZeroInvocations = true)
+    @MethodSource("setUps")
+    void of_every_trouble_in_each_set_up(Mode mode, SetUp setUp) throws IOException {
+        cure(mode, setUp, all -> all);
+    }
+
+    static IntStream seeds() {
+        return IntStream.rangeClosed(1, Integer.getInteger("lockstep.deployments", 0));
+    }
+
+    @ParameterizedTest(allowZeroInvocations = true)
+    @MethodSource("seeds")
+    void of_one_to_three_troubles(int seed) throws IOException {
+        Random random = new Random(new SplittableRandom(seed).nextLong());
+        cure(Mode.values()[seed % 3], SetUp.values()[seed % 4], all -> {
+            List<Trouble> drawn = new ArrayList<>(all);
+            Collections.shuffle(drawn, random);
+            return drawn.subList(0, 1 + random.nextInt(3));
+        });
+    }
+
+    private LocalRedis plan(Mode mode, SetUp setUp) throws IOException {
+        LocalRedis plan = switch (mode) {
+            case STANDALONE -> LocalRedis.standalone().replicas(2);
+            case SENTINEL -> LocalRedis.sentinel().downAfter(Patient.NEVER);
+            case CLUSTER -> LocalRedis.cluster().nodeTimeout(Patient.NEVER);
+        };
+        return switch (setUp) {
+            case NO_PASSWORD -> plan;
+            case REQUIREPASS -> plan.password(SECRET);
+            case ACL_FILE -> {
+                Path users =
+                        Files.writeString(folder.resolve("users.acl"), "user default on >" + SECRET + " ~* &* +@all\n");
+                yield plan.user("default", SECRET).config("aclfile", users.toString());
             }
-            group.sentinels().get(0).command("SENTINEL", "SET", "mymaster", "down-after-milliseconds", "100000");
-            assertCured(
-                    group,
-                    "empty-restart",
-                    "writes-refused",
-                    "memory-differs",
-                    "settings-differ",
-                    "replication-timeout-short",
-                    "nobody-may-take-over",
-                    "replica-writable",
-                    "sentinel-settings-differ",
-                    "down-after");
-        }
+            case USER_AND_TLS ->
+                (mode == Mode.SENTINEL ? plan.sentinelPassword(WATCHER) : plan)
+                        .user("app", SECRET)
+                        .config("user", "default off")
+                        .tls(true);
+        };
     }
 
-    @Test
-    void of_passwords_that_keep_replicas_from_following() {
-        try (LocalDeployment group = LocalRedis.sentinel().password(SECRET).start()) {
-            group.replicas().get(0).command("CONFIG", "SET", "masterauth", "other");
-            assertCured(group, "passwords-differ");
-        }
-    }
+    private void cure(Mode mode, SetUp setUp, UnaryOperator<List<Trouble>> choice) throws IOException {
+        Shell shell = new Shell(folder);
+        try (LocalDeployment servers = plan(mode, setUp).start()) {
+            LocalServer primary = mode == Mode.CLUSTER ? servers.primary(0) : servers.primary();
+            List<LocalServer> replicas = servers.replicas(primary);
+            IntStream.range(0, 50).forEach(i -> primary.command("SET", "{bar}" + i, "paid"));
+            List<Trouble> troubles = choice.apply(Stream.of(Trouble.values())
+                    .filter(trouble -> trouble.fits(mode, servers))
+                    .toList());
+            troubles.forEach(trouble -> trouble.strike(new Trouble.Site(servers, primary, replicas)));
 
-    @Test
-    void of_a_cluster_in_disorder() {
-        try (LocalDeployment cluster = LocalRedis.cluster().password(SECRET).start()) {
-            String other = String.valueOf(cluster.primary(1).command("CLUSTER", "MYID"));
-            cluster.primary(0).command("CLUSTER", "SETSLOT", "7", "MIGRATING", other);
-            assertCured(cluster, "open-slots");
+            List<String> expected =
+                    troubles.stream().map(trouble -> trouble.code).toList();
+            Report report = await(mode + " " + setUp + " " + troubles)
+                    .atMost(Patient.BOUND)
+                    .until(
+                            () -> Patient.examine(servers.uri()),
+                            told -> Patient.codes(told).containsAll(expected));
+            shell.paste(report, setUp != SetUp.NO_PASSWORD);
+
+            // A replica needs its login only when it connects.
+            primary.command("CLIENT", "KILL", "TYPE", "replica");
+            replicas.forEach(replica -> Patient.awaitFollowing(replica, primary));
+            Patient.awaitHealth(servers.uri());
+            assertThat(primary.command("SET", "{bar}after", "1")).isEqualTo("OK");
+            assertThat(primary.command("DBSIZE")).isEqualTo(51L);
         }
     }
 }

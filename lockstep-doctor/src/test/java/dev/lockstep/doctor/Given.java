@@ -1,6 +1,8 @@
 package dev.lockstep.doctor;
 
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Electorate;
+import dev.lockstep.topology.Equipment;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.RedisCli;
@@ -12,6 +14,7 @@ import dev.lockstep.topology.SlotTable;
 import dev.lockstep.topology.Topology;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -28,6 +31,7 @@ final class Given {
     private final List<Sentinel> sentinels = new ArrayList<>();
     private final Map<String, SlotTable> maps = new HashMap<>();
     private List<SlotRange> slots = List.of(SlotRange.ALL);
+    private final Set<NodeAddress> open = new HashSet<>();
     private String problem = "";
     private @Nullable Server primary;
 
@@ -66,6 +70,8 @@ final class Given {
                         "1000",
                         "used_memory",
                         "1000",
+                        "loading",
+                        "0",
                         "process_id",
                         "77"),
                 changed);
@@ -92,7 +98,9 @@ final class Given {
         StringBuilder text = new StringBuilder("master_replid:" + "a".repeat(40) + "\n");
         info.values().forEach((name, value) -> text.append(name + ":" + value + "\n"));
         Node node = new Node(address, "r", ReplicationInfo.parse(text.toString()), true, null, "redis 7.2.4", true);
-        return new Server(node, cli, told(node), info, settings, written, ahead, Set.of(), null, shutOut);
+        Equipment equipment = new Equipment(List.of(), text.toString());
+        return new Server(
+                node, cli, told(node), info, settings, equipment, Map.of(), written, ahead, Set.of(), null, shutOut);
     }
 
     private static Told told(Node node) {
@@ -104,7 +112,7 @@ final class Given {
     private Server silent(int last, String why) {
         Node node = new Node(new NodeAddress("10.0.0." + last, 6379), null, null, false, why, null, true);
         Told nothing = Told.nothing(told(node).where(), why);
-        return new Server(node, cli, nothing, Fields.NONE, Fields.NONE, 0, 0, Set.of(), null, false);
+        return Server.silent(node, cli, nothing);
     }
 
     Given primary(Fields info, Fields settings) {
@@ -153,6 +161,12 @@ final class Given {
         return this;
     }
 
+    /** Its primary serves clients without a login. */
+    Given open() {
+        open.add(new NodeAddress("10.0.0.1", 6379));
+        return this;
+    }
+
     Given owns(SlotRange... ranges) {
         slots = List.of(ranges);
         return this;
@@ -195,7 +209,9 @@ final class Given {
                 problem,
                 List.of(new Copies(shard, primary, replicas)),
                 sentinels,
+                Electorate.of(sentinels.stream().map(Sentinel::view).toList()),
                 SlotDoubts.of(maps),
+                new Tried(Map.of(), open, Map.of()),
                 Map.of());
     }
 
@@ -204,6 +220,15 @@ final class Given {
         return Rule.findings(Rule.all(), facts()).stream()
                 .filter(finding -> finding.severity() != Severity.NOTE)
                 .toList();
+    }
+
+    /** Of the first finding with this code. */
+    String cure(String code) {
+        return Rule.findings(Rule.all(), facts()).stream()
+                .filter(finding -> finding.code().equals(code))
+                .findFirst()
+                .orElseThrow()
+                .cure();
     }
 
     /** As severities and codes. */

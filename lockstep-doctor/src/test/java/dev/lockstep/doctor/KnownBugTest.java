@@ -19,6 +19,8 @@ class KnownBugTest {
         assertThat(isIn("Redis", "7.4.0")).isFalse();
         assertThat(isIn("Valkey", "7.0.12")).isFalse();
         assertThat(isIn("Valkey", "9.0.0")).isTrue();
+        assertThat(isIn("Valkey", "9.0.5")).isTrue();
+        assertThat(isIn("Redis", "8.6.1")).isTrue();
         assertThat(isIn("Redis", "9.0.0")).isFalse();
     }
 

@@ -3,6 +3,7 @@ package dev.lockstep.doctor;
 import static dev.lockstep.doctor.Given.info;
 import static dev.lockstep.doctor.Given.settings;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.tuple;
 
 import dev.lockstep.topology.SlotRange;
 import java.util.List;
@@ -66,24 +67,38 @@ class RulesTest {
     }
 
     @Test
-    void every_copy_must_be_let_in_wherever_it_may_have_to_follow() {
-        assertThat(group(info(), settings("requirepass", "y")).findings()).containsExactly("ERROR passwords-differ");
-        assertThat(Given.group()
-                        .primary(info(), settings())
-                        .replica(info(), settings("requirepass", ""))
-                        .findings())
-                .containsExactly("ERROR passwords-differ");
-        assertThat(group(info(), settings("requirepass", "s3cret")).found().toString())
-                .doesNotContain("s3cret");
-    }
-
-    @Test
     void an_older_replica_cannot_read_what_a_newer_primary_sends() {
         Given given = Given.group().primary(info(), settings());
         assertThat(given.replica(info("redis_version", "7.2.9"), settings()).findings())
                 .isEmpty();
         assertThat(given.replica(info("redis_version", "6.2.14"), settings()).findings())
                 .containsExactly("WARN releases-differ");
+    }
+
+    @Test
+    void redis_and_valkey_are_two_lines_of_releases() {
+        Fields valkey = info("valkey_version", "8.0.7");
+        assertThat(Given.group()
+                        .primary(info(), settings("appendonly", "no"))
+                        .replica(valkey, settings("appendonly", "no"))
+                        .findings())
+                .isEmpty();
+        Given given = Given.group()
+                .primary(info("redis_version", "8.0.7"), settings())
+                .replica(valkey, settings());
+        assertThat(given.found())
+                .extracting(Finding::code, Finding::where)
+                .containsExactly(tuple("releases-differ", "10.0.0.2:6379"));
+    }
+
+    @Test
+    void from_redis_7_on_a_replica_may_be_a_whole_backlog_behind() {
+        Fields large = settings("repl-backlog-size", "200000000", "client-output-buffer-limit", "slave 1048576 0 0");
+        assertThat(Given.group().primary(info(), large, 200_000).findings()).isEmpty();
+        assertThat(Given.group()
+                        .primary(info("redis_version", "6.2.14"), large, 200_000)
+                        .findings())
+                .containsExactly("WARN replica-buffer-small");
     }
 
     @Test
@@ -131,9 +146,9 @@ class RulesTest {
 
     @Test
     void who_is_open_to_all_is_told_unless_nobody_else_reaches_it() {
-        Fields open = settings("requirepass", "", "masterauth", "", "protected-mode", "no");
-        assertThat(Given.group().primary(info(), open).replica(info(), open).findings())
-                .containsExactly("ERROR open-to-all", "ERROR open-to-all");
+        Given given = group(info(), settings("requirepass", "", "protected-mode", "no"));
+        assertThat(given.findings()).as("ACLs may protect it").isEmpty();
+        assertThat(given.open().findings()).containsExactly("ERROR open-to-all");
     }
 
     @Test
@@ -240,8 +255,8 @@ class RulesTest {
                 .sentinel("", "10.0.0.1", "", away, 2);
         assertThat(given.findings()).containsExactly("ERROR no-quorum", "WARN sentinel-down", "WARN sentinel-down");
         assertThat(given.found().get(0).cure())
-                .contains("only 1 of 3 sentinels answer")
-                .endsWith(":\nredis-cli -h 10.0.0.9 -p 26379 SENTINEL RESET mymaster");
+                .contains("only 1 of 3 sentinels answer", "Start those")
+                .endsWith(":\n# redis-cli -h 10.0.0.9 -p 26379 SENTINEL RESET mymaster");
         assertThat(given.sentinel("").findings())
                 .as("that one has asked the others, and they agree")
                 .containsExactly("WARN sentinel-down", "WARN sentinel-down");

@@ -25,7 +25,7 @@ class WriteCheckTest {
 
     private static WriteCheck check(String info, Map<String, String> settings) {
         Given given = Given.group().primary(Fields.ofInfo(info), new Fields(settings));
-        return new WriteCheck(given.facts().primaries().findFirst().orElseThrow());
+        return given.facts().writeCheck(given.facts().primaries().findFirst().orElseThrow());
     }
 
     @Test

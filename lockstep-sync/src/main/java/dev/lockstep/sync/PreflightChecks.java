@@ -169,6 +169,7 @@ final class PreflightChecks {
         Set<String> missing = new TreeSet<>();
         seen.sources().forEach(server -> missing.addAll(server.modules()));
         missing.removeAll(there);
+        missing.remove("lua"); // Valkey lists its own scripting engine, which has no keys
         if (!missing.isEmpty()) {
             warn(
                     "The source has modules that the target lacks: " + String.join(", ", missing)

@@ -39,6 +39,9 @@ final class AnnouncedAddress {
         return leads.replicas().stream()
                 .anyMatch(attached -> attached.address().equals(replica)
                         && attached.online()
+                        // The primary calls it online once the copy is sent. Only an acknowledgement shows that it was
+                        // loaded.
+                        && (attached.offset() > 0 || leads.position().offset() == 0)
                         && attached.lagSeconds() >= 0
                         && attached.lagSeconds() <= RECENT_SECONDS
                         && leads.position().offset() - attached.offset() <= CopyCheck.FAR_BEHIND);

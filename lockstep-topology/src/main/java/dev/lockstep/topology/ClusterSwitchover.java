@@ -138,9 +138,12 @@ final class ClusterSwitchover {
             throw SwitchoverException.refused(
                     objection != null ? "replica " + target + " " + objection : old + " says that it is a replica");
         }
-        String hidden = new FollowTrial(run).check(old, List.of(target), others);
+        String hidden = new FollowTrial(run.wires()).check(old, List.of(target), others);
         if (hidden != null) {
             run.tell("Whether all can log in at " + target + " will only be seen afterwards, since " + hidden);
+        }
+        if (!back) {
+            new SuccessorCheck(run).check(old, List.of(target), others.size() - 1);
         }
         checkSlots(old, target);
         run.orStop();

@@ -30,6 +30,11 @@ record FollowDecision(List<String> objections, List<NodeAddress> good, List<Stri
         /** What the server answers to it, and to what a replica asks then; null if it takes it, or if that is not known. */
         @Nullable
         String refusal(NodeAddress server, FollowerLogin login);
+
+        /** Empty if the server has none, as with an aclfile, or does not tell. */
+        default String requirepass(NodeAddress server) {
+            return "";
+        }
     }
 
     /**
@@ -91,7 +96,7 @@ record FollowDecision(List<String> objections, List<NodeAddress> good, List<Stri
                 .filter(node -> logins.containsKey(node) && !wrong.contains(node))
                 .findFirst()
                 .orElse(null);
-        FollowerLogin right = model == null ? null : logins.get(model);
+        FollowerLogin right = model == null ? ofPrimary(primary, trial) : logins.get(model);
         if (right != null && !wrong.isEmpty()) {
             successors.stream()
                     .filter(next -> trial.refusal(next, right) != null)
@@ -100,8 +105,9 @@ record FollowDecision(List<String> objections, List<NodeAddress> good, List<Stri
         Set<String> lines = new LinkedHashSet<>();
         different.forEach(next -> lines.add(cli.copyUsers(primary, next)));
         for (NodeAddress node : wrong) {
-            if (model == null || right == null) {
-                lines.add(cli.copyPassword(primary, "requirepass", node));
+            if (right == null) {
+                lines.add("No server tells a password that " + primary + " accepts. Set masteruser and masterauth of "
+                        + node + " to a user that may run ping, replconf and psync there");
                 continue;
             }
             FollowerLogin present = Objects.requireNonNull(logins.get(node));
@@ -112,8 +118,16 @@ record FollowDecision(List<String> objections, List<NodeAddress> good, List<Stri
             lines.add(
                     right.password() == null
                             ? cli.at(node, "CONFIG SET masterauth ''")
-                            : cli.copyPassword(model, "masterauth", node));
+                            : model == null
+                                    ? cli.copyPassword(primary, "requirepass", node)
+                                    : cli.copyPassword(model, "masterauth", node));
         }
         return List.copyOf(lines);
+    }
+
+    /** The login that the primary's own settings suggest; null if the primary refuses it. */
+    private static @Nullable FollowerLogin ofPrimary(NodeAddress primary, Trial trial) {
+        FollowerLogin login = FollowerLogin.of("", trial.requirepass(primary));
+        return trial.refusal(primary, login) == null ? login : null;
     }
 }

@@ -1,8 +1,8 @@
 package dev.lockstep.topology;
 
 import io.lettuce.core.RedisCommandExecutionException;
-import io.lettuce.core.RedisException;
-import java.time.Duration;
+import io.lettuce.core.RedisCommandTimeoutException;
+import io.lettuce.core.RedisConnectionException;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.Map;
@@ -15,22 +15,22 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds out, before a switchover, whether every node could follow the next primary: logs in there as they would, each time on a
+ * Finds out whether every node could follow the next primary: logs in there as they would, each time on a
  * connection of its own that is never a replica's.
  */
 final class FollowTrial implements FollowDecision.Trial {
 
-    private static final Duration PATIENCE = Duration.ofMillis(300);
+    private static final int MOST_TRIES = 5;
 
-    private final SwitchoverRun run;
+    private final Wires wires;
     private final Map<NodeAddress, Map<FollowerLogin, Optional<String>>> refusals = new HashMap<>();
     /** Why some login is not known. */
     private @Nullable String hidden;
     /** Who would tell a login to a user with more rights. */
     private final Set<NodeAddress> forbidden = new TreeSet<>();
 
-    FollowTrial(SwitchoverRun run) {
-        this.run = run;
+    FollowTrial(Wires wires) {
+        this.wires = wires;
     }
 
     /**
@@ -72,8 +72,7 @@ final class FollowTrial implements FollowDecision.Trial {
                 }
             }
         }
-        return FollowDecision.of(
-                primary, successors, logins, this, RedisCli.of(run.watcher().deployment()));
+        return FollowDecision.of(primary, successors, logins, this, RedisCli.of(wires.deployment()));
     }
 
     /** The nodes that did not tell their logins for want of a right. */
@@ -82,7 +81,16 @@ final class FollowTrial implements FollowDecision.Trial {
     }
 
     private String setting(NodeAddress node, String name) {
-        return run.dataNode(node).askForMap("CONFIG", "GET", name).getOrDefault(name, "");
+        return wires.dataNode(node).askForMap("CONFIG", "GET", name).getOrDefault(name, "");
+    }
+
+    @Override
+    public String requirepass(NodeAddress server) {
+        try {
+            return setting(server, "requirepass");
+        } catch (RedisCommandExecutionException e) {
+            return "";
+        }
     }
 
     @Override
@@ -94,14 +102,21 @@ final class FollowTrial implements FollowDecision.Trial {
 
     /** Null too if the connection is lost again and again. */
     private @Nullable String tried(NodeAddress server, FollowerLogin login) {
-        String[] answer = {null};
-        RedisException failure = run.insist(PATIENCE, () -> answer[0] = asked(server, login));
-        return failure == null ? answer[0] : null;
+        for (int i = 0; i < MOST_TRIES; i++) {
+            try {
+                return asked(server, login);
+            } catch (RedisConnectionException lost) {
+                // Sentinels cut the connections of a server that they have just reconfigured.
+            } catch (RedisCommandTimeoutException silent) {
+                break;
+            }
+        }
+        return null;
     }
 
     /** What a replica sends before it asks for data, and whether it may ask: to ask would begin a copy. */
     private @Nullable String asked(NodeAddress server, FollowerLogin login) {
-        Wire stranger = run.another(server);
+        Wire stranger = wires.another(server);
         try {
             // It has logged in as this process. RESET makes it nobody again, as a replica is that has just connected
             String refusal = stranger.refusal("RESET");
@@ -127,7 +142,7 @@ final class FollowTrial implements FollowDecision.Trial {
 
     /** Null also if this user may not know. */
     private @Nullable String dryRun(NodeAddress server, FollowerLogin login) {
-        Wire wire = run.dataNode(server);
+        Wire wire = wires.dataNode(server);
         try {
             String answer = wire.ask("ACL", "DRYRUN", login.identity(), "PSYNC", "?", "-1");
             return answer.equals("OK") ? null : answer;

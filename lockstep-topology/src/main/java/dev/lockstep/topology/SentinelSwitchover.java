@@ -22,8 +22,8 @@ final class SentinelSwitchover {
     /* In order:
      *
      *   1. Look, and refuse if anything is not as it should be (SwitchoverDecision).
-     *   2. Make sure of every right that is needed later, that all could follow the new primary (FollowTrial), and that
-     *      nobody else is doing this now.
+     *   2. Make sure of every right that is needed later, that all could follow the new primary (FollowTrial), that
+     *      nobody else is doing this now, and that applications could go on there (SuccessorCheck).
      *   3. For a given target: set priorities, and wait until every sentinel has seen them.
      *   4. Handover.
      *   5. Put the priorities back, and wait until all have noticed.
@@ -79,6 +79,14 @@ final class SentinelSwitchover {
             checkRights(group, decision);
             checkLogins(group, decision);
             checkAlone(group);
+            if (between == null) {
+                new SuccessorCheck(run)
+                        .check(
+                                group.primary(),
+                                decision.successors(),
+                                group.connected().size() - 1);
+                group.sentinels().forEach(sentinel -> tellOfWeaknesses(run.sentinel(sentinel.address())));
+            }
             prefer(decision);
             Switchover done = new Handover(run, group, decision, undo).run();
             remarks.addAll(done.remarks());
@@ -205,7 +213,7 @@ final class SentinelSwitchover {
      * out by doing it. So the right to see the logins is asked for where it can be granted.
      */
     private void checkLogins(GroupSight group, SwitchoverDecision decision) {
-        FollowTrial trial = new FollowTrial(run);
+        FollowTrial trial = new FollowTrial(run.wires());
         String hidden = trial.check(group.primary(), decision.successors(), group.connected());
         if (hidden != null && !trial.forbidden().isEmpty()) {
             Deployment deployment = run.watcher().deployment();
@@ -218,6 +226,20 @@ final class SentinelSwitchover {
         }
         if (hidden != null) {
             run.tell("Whether all can log in at the next primary will only be seen afterwards, since " + hidden);
+        }
+    }
+
+    /** Neither holds up a switchover, which may be the way off a full disk. A failover has each sentinel write its file anyway. */
+    private void tellOfWeaknesses(Wire sentinel) {
+        String user = Trials.userWithoutVote(sentinel, run.watcher().deployment());
+        if (user != null) {
+            run.tell(sentinel + " refuses its vote to the user " + user
+                    + ", so a failover after a death may never begin. lockstep doctor has the line that mends it");
+        }
+        String refusal = sentinel.refusal("SENTINEL", "FLUSHCONFIG");
+        if (refusal != null && !refusal.startsWith("NOPERM")) {
+            run.tell(sentinel + " cannot write its configuration file (" + refusal
+                    + "). After a restart it will name the old primary, or not start at all: make the file writable");
         }
     }
 

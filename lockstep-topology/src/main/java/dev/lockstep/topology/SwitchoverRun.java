@@ -2,14 +2,10 @@ package dev.lockstep.topology;
 
 import io.lettuce.core.RedisException;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
@@ -22,19 +18,18 @@ import org.jspecify.annotations.Nullable;
  */
 final class SwitchoverRun implements AutoCloseable {
 
-    private static final Duration CLOSED = Duration.ofSeconds(1);
     private static final long PAUSE = Duration.ofMillis(3).toNanos();
 
     private final TopologyWatcher watcher;
     private final Consumer<String> progress;
-    private final Map<NodeAddress, Wire> dataNodes = new HashMap<>();
-    private final Map<NodeAddress, Wire> sentinels = new HashMap<>();
+    private final Wires wires;
     private volatile boolean stopped;
     private boolean carriedThrough;
 
     private SwitchoverRun(TopologyWatcher watcher, Consumer<String> progress) {
         this.watcher = watcher;
         this.progress = progress;
+        this.wires = new Wires(watcher, Wire.NAME);
     }
 
     static Switchover run(TopologyWatcher watcher, @Nullable NodeAddress target, Consumer<String> progress) {
@@ -110,23 +105,21 @@ final class SwitchoverRun implements AutoCloseable {
         carriedThrough = true;
     }
 
-    Wire dataNode(NodeAddress address) {
-        return dataNodes.computeIfAbsent(address, this::another);
+    Wires wires() {
+        return wires;
     }
 
-    /** A further connection to a data node, which the caller closes. */
-    Wire another(NodeAddress address) {
-        return Wire.toDataNode(address, watcher.deployment(), watcher.client());
+    Wire dataNode(NodeAddress address) {
+        return wires.dataNode(address);
     }
 
     Wire sentinel(NodeAddress address) {
-        return sentinels.computeIfAbsent(
-                address, a -> Wire.toSentinel(a, watcher.deployment(), watcher.sentinelClient()));
+        return wires.sentinel(address);
     }
 
     /** The sentinels that were spoken to so far. */
     List<Wire> sentinels() {
-        return List.copyOf(sentinels.values());
+        return wires.sentinels();
     }
 
     /** Whether the watcher, too, takes this node for the primary of a shard. */
@@ -143,7 +136,7 @@ final class SwitchoverRun implements AutoCloseable {
 
     /** Whether an address, such as a host name that only some servers use, leads to a data node that is known by another one. */
     boolean isSame(NodeAddress address, NodeAddress known) {
-        Wire other = another(address);
+        Wire other = wires.another(address);
         try {
             String process = process(other);
             return process != null && process.equals(process(dataNode(known)));
@@ -201,11 +194,6 @@ final class SwitchoverRun implements AutoCloseable {
 
     @Override
     public void close() {
-        List<Wire> all = new ArrayList<>(dataNodes.values());
-        all.addAll(sentinels.values());
-        CompletableFuture.allOf(all.stream().map(Wire::close).toArray(CompletableFuture<?>[]::new))
-                .orTimeout(CLOSED.toMillis(), TimeUnit.MILLISECONDS)
-                .exceptionally(late -> null)
-                .join();
+        wires.close();
     }
 }

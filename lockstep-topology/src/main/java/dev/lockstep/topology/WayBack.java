@@ -1,7 +1,6 @@
 package dev.lockstep.topology;
 
 import io.lettuce.core.RedisException;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Supplier;
@@ -76,7 +75,7 @@ final class WayBack {
 
     private FollowDecision logins(NodeAddress primary) {
         try {
-            return new FollowTrial(run).decide(from, List.of(primary), out);
+            return new FollowTrial(run.wires()).decide(from, List.of(primary), out);
         } catch (RedisException e) {
             return new FollowDecision(List.of(), List.of(), List.of());
         }
@@ -95,10 +94,7 @@ final class WayBack {
         if (!there.lines().isEmpty()) {
             return "These lines let all follow " + to + ":\n  " + String.join("\n  ", there.lines());
         }
-        RedisCli cli = RedisCli.of(run.watcher().deployment());
-        List<String> lines = new ArrayList<>();
-        out.forEach(node -> lines.add(cli.copyPassword(to, "requirepass", node)));
-        return "If the logs say \"Unable to AUTH\", these lines give them the password of " + to + ":\n  "
-                + String.join("\n  ", lines);
+        return "If the logs say \"Unable to AUTH\", give them a masteruser and masterauth that " + to
+                + " accepts. lockstep doctor has the lines, for a user that may run CONFIG GET";
     }
 }

@@ -2,6 +2,7 @@ package dev.lockstep.topology;
 
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisCommandExecutionException;
+import io.lettuce.core.RedisCommandInterruptedException;
 import io.lettuce.core.RedisCommandTimeoutException;
 import io.lettuce.core.RedisConnectionException;
 import io.lettuce.core.RedisCredentialsProvider;
@@ -12,6 +13,7 @@ import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.output.CommandOutput;
 import io.lettuce.core.output.ListOfMapsOutput;
 import io.lettuce.core.output.MapOutput;
+import io.lettuce.core.output.NestedMultiOutput;
 import io.lettuce.core.output.ValueListOutput;
 import io.lettuce.core.protocol.CommandArgs;
 import io.lettuce.core.protocol.ProtocolKeyword;
@@ -31,14 +33,14 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One server that a switchover speaks to: a connection, made again when it was lost, and commands whose answers are waited
+ * One server that a switchover or a trial speaks to: a connection, made again when it was lost, and commands whose answers are waited
  * for within a bound.
  *
  * <p>What fails says in its text which server was asked what, what it answered, and what to do. Not thread-safe.
  */
 final class Wire {
 
-    /** The name that data nodes show of these connections in {@code CLIENT LIST}. */
+    /** The name that data nodes show of a switchover's connections in {@code CLIENT LIST}. */
     static final String NAME = "lockstep-switchover";
 
     private static final Set<String> CONTAINERS = Set.of("ACL", "CLIENT", "CLUSTER", "CONFIG", "SENTINEL");
@@ -67,9 +69,11 @@ final class Wire {
         this.patience = deployment.connectTimeout();
     }
 
-    static Wire toDataNode(NodeAddress address, Deployment deployment, RedisClient client) {
+    static Wire toDataNode(NodeAddress address, Deployment deployment, RedisClient client, @Nullable String name) {
         RedisURI uri = deployment.dataNode(address);
-        uri.setClientName(NAME);
+        if (name != null) {
+            uri.setClientName(name);
+        }
         return new Wire(address, uri, deployment, client, Approach.toDataNode(deployment));
     }
 
@@ -124,7 +128,7 @@ final class Wire {
     @Nullable
     String refusal(String... words) {
         try {
-            ask(words);
+            insist(() -> send(new NestedMultiOutput<>(UTF8), words), words); // takes a reply of any type
             return null;
         } catch (RedisCommandExecutionException e) {
             return reply(e.getCause());
@@ -179,7 +183,8 @@ final class Wire {
         } catch (ExecutionException e) {
             throw explained(e, words);
         } catch (InterruptedException e) {
-            throw new IllegalStateException("The thread of a switchover is never interrupted", e);
+            Thread.currentThread().interrupt(); // of a trial: a switchover has a thread of its own
+            throw new RedisCommandInterruptedException(e);
         }
     }
 

@@ -9,6 +9,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -77,6 +78,42 @@ class SwitchoverAdviceIT {
 
             servers.replicas().forEach(replica -> replica.command((user + " +psync").split(" ")));
             assertThat(switchOver(servers.uri()).remarks()).isEmpty();
+        }
+    }
+
+    @Test
+    void replicas_at_which_applications_could_not_log_in_or_write_do_not_take_over() {
+        try (LocalDeployment servers =
+                LocalRedis.sentinel().replicas(1).quickDemotion(true).start()) {
+            LocalServer replica = servers.replicas().get(0);
+            String[] user = ("ACL SETUSER shop on >" + SECRET + " ~* +@all").split(" ");
+            servers.primary().command(user);
+            replica.command("CONFIG", "SET", "min-replicas-to-write", "2");
+            replica.command("CONFIG", "SET", "maxmemory", "1000");
+            assertThat(refusal(servers.uri()))
+                    .contains(
+                            "the user shop could not log in at " + at(replica),
+                            "ACL SETUSER shop resetkeys",
+                            "CONFIG SET min-replicas-to-write 1\n",
+                            "CONFIG SET maxmemory 0\n");
+
+            replica.command(user);
+            replica.command("CONFIG", "SET", "min-replicas-to-write", "1");
+            replica.command("CONFIG", "SET", "maxmemory", "0");
+            List<String> told = new CopyOnWriteArrayList<>();
+            SentinelSwitchoverIT.switchTo(servers.uri(), null, told::add);
+            assertThat(told).anyMatch(line -> line.contains("min-replicas-to-write is '1', not '0'"));
+        }
+    }
+
+    @Test
+    void nor_does_a_replica_in_a_cluster_that_lacks_a_changed_password() {
+        try (LocalDeployment servers =
+                LocalRedis.cluster().shards(1).password(SECRET).start()) {
+            servers.primary().command("ACL", "SETUSER", "default", ">newer");
+            assertThat(refusal(servers.uri()))
+                    .contains("the user default could not log in")
+                    .doesNotContain("newer");
         }
     }
 

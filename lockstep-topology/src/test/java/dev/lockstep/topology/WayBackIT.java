@@ -33,10 +33,10 @@ class WayBackIT {
         node.command("CONFIG", "SET", "masteruser", "own");
     }
 
-    /** A user who may not see as whom nodes log in, so that it is seen only afterwards who cannot. */
+    /** A user who may see neither users nor as whom nodes log in, so that it is seen only afterwards who cannot. */
     private static String withoutConfig(LocalDeployment servers) {
         servers.dataNodes()
-                .forEach(node -> node.command(("ACL SETUSER app on >" + SECRET + " ~* +@all -config").split(" ")));
+                .forEach(node -> node.command(("ACL SETUSER app on >" + SECRET + " ~* +@all -config -acl").split(" ")));
         return servers.uri().replace("://:", "://app:");
     }
 

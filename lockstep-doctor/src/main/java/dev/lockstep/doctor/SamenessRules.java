@@ -1,0 +1,195 @@
+package dev.lockstep.doctor;
+
+import static dev.lockstep.doctor.Ask.FUNCTIONS;
+import static dev.lockstep.doctor.Ask.INFO;
+import static dev.lockstep.doctor.Ask.SETTINGS;
+import static dev.lockstep.doctor.Ask.USERS;
+
+import dev.lockstep.doctor.Rule.Notes;
+import dev.lockstep.topology.Equipment;
+import dev.lockstep.topology.RedisCli;
+import dev.lockstep.topology.Trials;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.function.BiConsumer;
+import java.util.stream.Collectors;
+
+/** Whether the servers are alike in what replication does not carry, so that all goes on as before after a failover. */
+final class SamenessRules {
+
+    /** A setting that a server takes only when it starts. */
+    private static final String AT_START = "databases";
+
+    static final List<Rule> ALL = List.of(
+            Rule.of("passwords-differ", Set.of(SETTINGS), SamenessRules::passwords),
+            Rule.of("users-differ", Set.of(INFO, USERS), SamenessRules::users),
+            Rule.of("modules-differ", Set.of(INFO), SamenessRules::modules),
+            Rule.of("functions-differ", Set.of(INFO, FUNCTIONS), SamenessRules::functions),
+            Rule.of("memory-differs", Set.of(SETTINGS), SamenessRules::memory),
+            Rule.of("settings-differ", Set.of(SETTINGS), SamenessRules::settings));
+
+    private SamenessRules() {}
+
+    /** Each copy may be the next primary, and all others must then be let in there. */
+    private static void passwords(Facts facts, Notes notes) {
+        for (Copies shard : facts.shards()) {
+            Trials.Logins logins = facts.tried().logins().getOrDefault(shard.name(), Trials.Logins.FINE);
+            Cure cure = new Cure();
+            if (logins.lines().stream().anyMatch(line -> line.contains("ACL SETUSER"))) {
+                cure.then("With this, whoever may log in at the primary may do so at its replicas:");
+            }
+            for (String line : logins.lines()) {
+                cure.then(shard.all()
+                        .filter(server -> server.isChangedBy(line))
+                        .findFirst()
+                        .map(server -> line.contains("ACL SETUSER") ? server.keepingUsers(line) : server.keeping(line))
+                        .orElse(line));
+            }
+            shard.all()
+                    .filter(next -> logins.refusals().containsKey(next.address()))
+                    .forEach(next -> notes.error(
+                            next.where(),
+                            String.join("; ", logins.refusals().getOrDefault(next.address(), List.of())),
+                            "While it is the primary, these cannot connect to it, and hold old data for good",
+                            cure.toString()));
+        }
+    }
+
+    private static void eachReplica(Facts facts, BiConsumer<Server, Server> withItsPrimary) {
+        for (Copies shard : facts.shards()) {
+            Server primary = shard.primary();
+            if (primary != null) {
+                shard.replicas().forEach(replica -> withItsPrimary.accept(primary, replica));
+            }
+        }
+    }
+
+    private static void users(Facts facts, Notes notes) {
+        eachReplica(facts, (primary, replica) -> {
+            List<String> out = primary.equipment().usersLockedOutAt(replica.equipment());
+            if (!out.isEmpty()) {
+                notes.error(
+                        replica.where(),
+                        "it lacks a user or a password of " + primary.where() + ": " + String.join(", ", out),
+                        "Servers do not replicate users. When it becomes the primary, applications with that login are locked out",
+                        copyUsers(out, primary, replica));
+            }
+            List<String> other = primary.equipment().usersWithOtherRightsAt(replica.equipment());
+            if (!other.isEmpty()) {
+                notes.warn(
+                        replica.where(),
+                        "it gives a user other rights than " + primary.where() + " does: " + String.join(", ", other),
+                        "When it becomes the primary, it may refuse calls that work now (NOPERM)",
+                        copyUsers(other, primary, replica));
+            }
+        });
+    }
+
+    private static String copyUsers(List<String> users, Server primary, Server replica) {
+        Cure cure = new Cure()
+                .then("This adds the primary's passwords, and replaces the user's rights by those at the primary:");
+        users.forEach(user -> cure.then(replica.keepingUsers(
+                primary.equipment().copyUser(primary.cli(), user, primary.address(), replica.address()))));
+        return cure.toString();
+    }
+
+    private static void modules(Facts facts, Notes notes) {
+        eachReplica(facts, (primary, replica) -> {
+            List<String> missing = primary.equipment().modulesMissingAt(replica.equipment());
+            if (!missing.isEmpty()) {
+                notes.warn(
+                        replica.where(),
+                        "it lacks modules of " + primary.where() + ": " + String.join(", ", missing),
+                        "It cannot copy their keys, and does not know their commands when it becomes the primary",
+                        "Install them on its machine, give it the loadmodule lines of the primary, and restart it");
+            }
+        });
+    }
+
+    /** Replicas get the functions of their primary, but the shards of a cluster tell each other nothing. */
+    private static void functions(Facts facts, Notes notes) {
+        List<Server> primaries = facts.shards().stream()
+                .flatMap(shard -> shard.all().limit(1))
+                .filter(Server::isPrimary)
+                .toList();
+        Map<String, Server> holders = new TreeMap<>();
+        primaries.forEach(primary -> primary.libraries().keySet().forEach(name -> holders.putIfAbsent(name, primary)));
+        String matters = "FCALL fails or gives other results for its keys, and for more keys after a resharding";
+        holders.forEach((name, holder) -> {
+            for (Server primary : primaries) {
+                String code = primary.libraries().get(name);
+                String copy = holder.line("FUNCTION LIST LIBRARYNAME " + RedisCli.quoted(name) + " WITHCODE")
+                        + " | sed '1,/^library_code$/d' | " + primary.line("-x FUNCTION LOAD");
+                if (code == null) {
+                    notes.warn(
+                            primary.where(),
+                            "it lacks the function library " + name + " of " + holder.where(),
+                            matters,
+                            copy);
+                } else if (!code.equals(holder.libraries().get(name))) {
+                    notes.warn(
+                            primary.where(),
+                            "its function library " + name + " has other code than that of " + holder.where(),
+                            matters,
+                            new Cure()
+                                    .choice(
+                                            "You must decide which is newer. To lose this server's code",
+                                            copy + " REPLACE")
+                                    .toString());
+                }
+            }
+        });
+    }
+
+    private static void memory(Facts facts, Notes notes) {
+        for (Copies shard : facts.shards()) {
+            long most = shard.all().mapToLong(Targets::limit).max().orElse(0);
+            shard.all()
+                    .filter(server -> Targets.limit(server) < most)
+                    .forEach(server -> notes.warn(
+                            server.where(),
+                            "its maxmemory is " + server.settings().text("maxmemory") + " bytes, less than others of "
+                                    + shard.name() + " have",
+                            "When it becomes the primary, it evicts keys or refuses writes that fitted before",
+                            new Targets(shard).moreMemory()));
+        }
+    }
+
+    private static void settings(Facts facts, Notes notes) {
+        for (Copies shard : facts.shards()) {
+            Targets targets = new Targets(shard);
+            List<String> differing = new ArrayList<>();
+            Cure cure = new Cure();
+            for (String name : Equipment.SETTINGS) {
+                List<String> values = shard.all()
+                        .map(server -> server.settings().text(name))
+                        .distinct()
+                        .sorted()
+                        .toList();
+                String lines = name.equals(AT_START) ? atStart(shard, targets) : targets.set(name);
+                if (values.size() > 1 && !lines.isEmpty()) {
+                    differing.add(name + " (" + String.join(" and ", values) + ")");
+                    cure.then(lines);
+                }
+            }
+            if (!differing.isEmpty()) {
+                notes.warn(
+                        shard.where(),
+                        "its servers differ in " + String.join(", ", differing),
+                        "After a failover the application meets other rules than before",
+                        cure.toString());
+            }
+        }
+    }
+
+    private static String atStart(Copies shard, Targets targets) {
+        return shard.all()
+                .filter(server -> !server.settings().is(AT_START, targets.of(AT_START, server)))
+                .map(server -> "In the file of " + server.where() + ", before a restart: " + AT_START + " "
+                        + targets.of(AT_START, server))
+                .collect(Collectors.joining("\n"));
+    }
+}

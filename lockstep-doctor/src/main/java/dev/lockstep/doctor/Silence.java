@@ -1,0 +1,112 @@
+package dev.lockstep.doctor;
+
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.RedisCli;
+import dev.lockstep.topology.ReplicationInfo;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+
+/** What to do about a server that does not serve. */
+final class Silence {
+
+    private Silence() {}
+
+    /** The cure for a server that runs and says why it does not serve; empty for any other. */
+    static Optional<String> whileItRuns(Server server) {
+        String problem = String.valueOf(server.node().problem());
+        if (problem.contains("BUSY ") && problem.contains(" KILL")) {
+            return Optional.of(new Cure()
+                    .then("This ends the script, unless it has written something:")
+                    .then(server.line(problem.contains("FUNCTION KILL") ? "FUNCTION KILL" : "SCRIPT KILL"))
+                    .choice(
+                            "If the answer is UNKILLABLE, wait for the script's end. Or stop the server, which loses what neither"
+                                    + " its disk nor a replica has",
+                            server.line("SHUTDOWN NOSAVE"))
+                    .toString());
+        }
+        if (problem.contains("max number of clients")) {
+            return Optional.of(new Cure()
+                    .then("Stop one of the programs that hold its connections; on its machine, ss -tnp dport = :"
+                            + server.address().port()
+                            + " lists local ones. This waits a minute for a free connection, and doubles the limit until the"
+                            + " server restarts:")
+                    .then("for i in $(seq 60); do n=$(" + server.line("CONFIG GET maxclients")
+                            + " | grep -x '[0-9][0-9]*') && " + server.line("CONFIG SET maxclients $((2 * n))")
+                            + " | grep OK && break; sleep 1; done")
+                    .toString());
+        }
+        return Optional.empty();
+    }
+
+    /** The ways back to a primary for a shard whose primary does not serve; empty if none is known. */
+    static Optional<String> ofPrimary(Facts facts, Copies shard) {
+        Server primary = shard.primary();
+        if (primary == null || primary.node().reachable()) {
+            return Optional.empty();
+        }
+        return whileItRuns(primary).or(() -> {
+            // A server that refuses this user's login, or its address, may well serve others.
+            boolean dead =
+                    String.valueOf(primary.node().problem()).matches("(?s).*(nothing listens|not answer in time).*");
+            List<Server> replicas = shard.replicas().stream()
+                    .filter(replica -> replica.node().reachable() && replica.keys() >= 0)
+                    .toList();
+            return !dead || replicas.stream().anyMatch(Server::isPrimary)
+                    ? Optional.empty()
+                    : replicas.stream()
+                            .max(Comparator.comparing((Server replica) -> replica.keys() > 0)
+                                    .thenComparingLong(Silence::offset))
+                            .map(best -> restartOrPromote(facts, primary, best, replicas));
+        });
+    }
+
+    private static long offset(Server replica) {
+        ReplicationInfo info = replica.node().info();
+        return info == null ? -1 : info.position().offset();
+    }
+
+    private static String restartOrPromote(Facts facts, Server primary, Server best, List<Server> replicas) {
+        ReplicationInfo info = best.node().info();
+        String missed = info == null || info.linkDownSeconds() < 0
+                ? "what it has not replicated"
+                : "what the old primary wrote in the last " + info.linkDownSeconds() + " s";
+        return new Cure()
+                .then("If no failover is under way, you must decide. Starting " + primary.where()
+                        + " again loses nothing that its disk has. If it keeps nothing there, it comes back empty and empties its"
+                        + " replicas")
+                .choice(
+                        "Or make sure that it stays down, and promote " + best.where()
+                                + ", which has come furthest. That loses " + missed,
+                        promote(facts, best, replicas))
+                .toString();
+    }
+
+    private static String promote(Facts facts, Server best, List<Server> replicas) {
+        if (facts.deployment().mode() == Deployment.Mode.CLUSTER) {
+            List<Copies> voters = facts.shards().stream()
+                    .filter(shard -> !shard.shard().slots().isEmpty())
+                    .toList();
+            long answering = voters.stream()
+                    .map(Copies::primary)
+                    .filter(primary -> primary != null && primary.node().reachable())
+                    .count();
+            return best.line("CLUSTER FAILOVER " + (answering * 2 > voters.size() ? "FORCE" : "TAKEOVER"));
+        }
+        String announced = Promotion.announce(facts, best.address());
+        Optional<Sentinel> alone = facts.sentinels().stream()
+                .filter(sentinel -> announced.isEmpty() && sentinel.view().reachable())
+                .findFirst();
+        if (alone.isPresent()) { // it needs no votes for this
+            String group = Objects.requireNonNull(facts.deployment().primaryName());
+            return facts.cli().atSentinel(alone.get().address(), "SENTINEL FAILOVER " + RedisCli.quoted(group));
+        }
+        Cure lines =
+                new Cure().then(best.keeping(best.line("REPLICAOF NO ONE"))).then(announced);
+        replicas.stream()
+                .filter(other -> !other.equals(best))
+                .forEach(other -> lines.then(Promotion.follow(other, best.address())));
+        return lines.toString();
+    }
+}

@@ -1,0 +1,65 @@
+package dev.lockstep.doctor;
+
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Trials;
+import io.lettuce.core.RedisCommandInterruptedException;
+import io.lettuce.core.RedisException;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/**
+ * What was found out by trying, since settings do not tell it.
+ *
+ * @param logins by the name of the shard
+ * @param open the data nodes that serve clients without a login
+ * @param withoutVote for each sentinel that refuses votes to the others: the user as whom they call it
+ */
+record Tried(Map<String, Trials.Logins> logins, Set<NodeAddress> open, Map<NodeAddress, String> withoutVote) {
+
+    static final Tried NOTHING = new Tried(Map.of(), Set.of(), Map.of());
+
+    /** Tries the servers that have answered. */
+    static Tried by(Trials trials, List<Copies> shards, List<Sentinel> sentinels) {
+        Tried tried = new Tried(new HashMap<>(), new HashSet<>(), new HashMap<>());
+        for (Copies shard : shards) {
+            List<Server> answering = shard.all()
+                    .filter(server -> server.told().answered(Set.of(Ask.SETTINGS)))
+                    .toList();
+            Server primary = shard.primary();
+            if (primary != null && answering.contains(primary)) {
+                List<NodeAddress> nodes =
+                        answering.stream().map(Server::address).toList();
+                attempt(() -> tried.logins.put(shard.name(), trials.logins(primary.address(), nodes)));
+            }
+            answering.stream()
+                    .filter(server -> server.settings().is("protected-mode", "no"))
+                    .forEach(server -> attempt(() -> {
+                        if (trials.servesStrangers(server.address())) {
+                            tried.open.add(server.address());
+                        }
+                    }));
+        }
+        sentinels.stream()
+                .filter(sentinel -> !sentinel.told().isNothing())
+                .forEach(sentinel -> attempt(() -> {
+                    String user = trials.userWithoutVote(sentinel.address());
+                    if (user != null) {
+                        tried.withoutVote.put(sentinel.address(), user);
+                    }
+                }));
+        return tried;
+    }
+
+    private static void attempt(Runnable trial) {
+        try {
+            trial.run();
+        } catch (RedisCommandInterruptedException e) {
+            throw e;
+        } catch (RedisException gone) {
+            // The server has answered a moment ago. If it stays away, the next examination has a finding for that.
+        }
+    }
+}

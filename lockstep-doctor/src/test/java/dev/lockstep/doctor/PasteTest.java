@@ -1,0 +1,97 @@
+package dev.lockstep.doctor;
+
+import static dev.lockstep.doctor.Given.info;
+import static dev.lockstep.doctor.Given.settings;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+/** What a shell would run of the cures for facts that are hard to bring about on a server. */
+class PasteTest {
+
+    private static List<String> pasted(Given given) {
+        return given.found().stream()
+                .flatMap(finding -> finding.cure().lines())
+                .filter(line -> line.startsWith("redis-cli"))
+                .map(line -> line.replaceAll("redis-cli -h 10.0.0.(\\d) -p \\d+ | &&.*", "$1 ")
+                        .strip())
+                .distinct()
+                .toList();
+    }
+
+    @Test
+    void no_replica_is_told_to_need_more_replicas_than_it_will_have() {
+        Given given = Given.group()
+                .primary(info("min_slaves_good_slaves", "1"), settings("min-replicas-to-write", "2"))
+                .replica(info(), settings("min-replicas-to-write", "3"));
+        assertThat(pasted(given))
+                .containsExactly("1 CONFIG SET min-replicas-to-write 1", "2 CONFIG SET min-replicas-to-write 0");
+    }
+
+    @Test
+    void no_line_takes_a_file_away_or_lets_a_server_evict() {
+        Given given = Given.group()
+                .primary(
+                        info("maxmemory", "1000", "maxmemory_policy", "noeviction", "used_memory", "1500"),
+                        settings("appendonly", "no", "maxmemory", "1000"))
+                .replica(info(), settings("maxmemory", "1200"));
+        assertThat(pasted(given))
+                .containsExactly(
+                        "1 CONFIG SET maxmemory 3000", "2 CONFIG SET maxmemory 3000", "1 CONFIG SET appendonly yes");
+    }
+
+    @Test
+    void a_larger_backlog_is_a_choice_where_it_counts_towards_a_limit() {
+        Fields small = settings("repl-backlog-size", "1048576", "maxmemory", "64000000");
+        Given given = Given.group().primary(info(), small, 1_000_000);
+        assertThat(given.cure("backlog-small")).contains("counts towards maxmemory", "\n# redis-cli");
+    }
+
+    @Test
+    void without_a_configuration_file_the_change_is_said_not_to_last() {
+        Given given = Given.group()
+                .primary(info(), settings())
+                .replica(info("config_file", ""), settings("replica-read-only", "no"));
+        assertThat(given.cure("replica-writable"))
+                .contains("a restart undoes it")
+                .doesNotContain("REWRITE");
+    }
+
+    @Test
+    void a_former_primary_follows_without_a_decision_only_if_its_successor_has_all_its_writes() {
+        for (String offset : List.of("900", "901")) {
+            Given given = Given.group()
+                    .primary(
+                            info("db0", "keys=5", "master_replid2", "a".repeat(40), "second_repl_offset", "901"),
+                            settings())
+                    .replica(
+                            info(
+                                    "role",
+                                    "master",
+                                    "db0",
+                                    "keys=5",
+                                    "repl_backlog_active",
+                                    "1",
+                                    "master_repl_offset",
+                                    offset),
+                            settings());
+            assertThat(pasted(given).contains("2 REPLICAOF 10.0.0.1 6379")).isEqualTo(offset.equals("900"));
+        }
+    }
+
+    @Test
+    void a_replica_that_is_silent_and_then_without_a_link_is_reported() {
+        Facts before = Given.group()
+                .primary(info(), settings())
+                .silentReplica("it does not answer in time")
+                .facts();
+        Facts now = Given.group()
+                .primary(info("sync_full", "7", "slave0", Given.ONLINE.replace("900", "0")), settings())
+                .replica(info("master_link_status", "down"), settings())
+                .facts();
+        assertThat(Rule.lasting(Rule.present(), now, before))
+                .singleElement()
+                .satisfies(finding -> assertThat(finding.seen()).contains("has not loaded a full copy", "begun 7"));
+    }
+}

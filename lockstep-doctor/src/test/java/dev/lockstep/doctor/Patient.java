@@ -1,0 +1,73 @@
+package dev.lockstep.doctor;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalServer;
+import dev.lockstep.topology.Deployment;
+import java.time.Duration;
+import java.util.List;
+import java.util.Map;
+
+/** What tests ask of a deployment before and after a cure. */
+final class Patient {
+
+    static final Duration BOUND = Duration.ofSeconds(90);
+
+    /** Nobody takes over while a test has a group in a bad way. */
+    static final Duration NEVER = Duration.ofSeconds(59);
+
+    private Patient() {}
+
+    static Report examine(String uri) {
+        return Doctor.examine(Deployment.parse(uri, Map.of()).toBuilder()
+                .connectTimeout(Duration.ofSeconds(5))
+                .timeout(Duration.ofSeconds(10))
+                .build());
+    }
+
+    /** Of warnings and errors. */
+    static List<String> codes(Report report) {
+        return report.findings().stream()
+                .filter(finding -> finding.severity() != Severity.NOTE)
+                .map(Finding::code)
+                .toList();
+    }
+
+    /** Waits for it, since a busy machine may hide it once. */
+    static Finding awaitFinding(String uri, String code) {
+        return await().atMost(BOUND)
+                .until(
+                        () -> examine(uri).findings().stream()
+                                .filter(finding -> finding.code().equals(code))
+                                .toList(),
+                        found -> !found.isEmpty())
+                .get(0);
+    }
+
+    static void awaitHealth(String uri) {
+        await().atMost(BOUND).untilAsserted(() -> {
+            Report report = examine(uri);
+            assertThat(codes(report)).as(report.toString()).isSubsetOf("known-bug");
+        });
+    }
+
+    static void awaitFollowing(LocalServer replica, LocalServer primary) {
+        await().atMost(BOUND).ignoreExceptions().untilAsserted(() -> {
+            assertThat(replica.command("INFO", "replication"))
+                    .asString()
+                    .contains("master_port:" + primary.port(), "master_link_status:up");
+            assertThat(replica.command("DBSIZE")).isEqualTo(primary.command("DBSIZE"));
+        });
+    }
+
+    static void set(LocalServer server, String name, String value) {
+        assertThat(server.command("CONFIG", "SET", name, value)).isEqualTo("OK");
+    }
+
+    /** Redis 6.2 has no functions, and cannot take away the right to a subcommand. */
+    static boolean isBefore7(LocalDeployment servers) {
+        return servers.serverVersion().contains(" 6.");
+    }
+}

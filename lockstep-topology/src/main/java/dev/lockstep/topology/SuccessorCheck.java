@@ -1,0 +1,115 @@
+package dev.lockstep.topology;
+
+import io.lettuce.core.RedisCommandExecutionException;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+
+/** Compares, before a switchover, the primary with each replica that may take over: would applications notice a difference? */
+final class SuccessorCheck {
+    /* It refuses only what stops applications. Other differences may be the very purpose of the switchover, so it names them. */
+
+    private static final String NEEDED_REPLICAS = "min-replicas-to-write";
+
+    private final SwitchoverRun run;
+    private final RedisCli cli;
+    private final List<String> objections = new ArrayList<>();
+    private final List<String> lines = new ArrayList<>();
+
+    /** What one node has told. */
+    private record Told(NodeAddress address, InfoText info, Equipment equipment, Map<String, String> settings) {}
+
+    SuccessorCheck(SwitchoverRun run) {
+        this.run = run;
+        this.cli = RedisCli.of(run.watcher().deployment());
+    }
+
+    /**
+     * Compares as much as this user may see.
+     *
+     * @param replicas how many replicas the next primary will have
+     * @throws SwitchoverException if applications could not log in or write there, with the lines that mend it
+     */
+    void check(NodeAddress primary, Collection<NodeAddress> successors, int replicas) {
+        Told present = ask(primary);
+        for (NodeAddress successor : successors) {
+            Told next = ask(successor);
+            checkUsers(present, next);
+            checkWrites(present, next, replicas);
+            tellOfOtherDifferences(present, next);
+        }
+        if (!objections.isEmpty()) {
+            throw SwitchoverException.refused(
+                    String.join("; ", objections)
+                            + ". These lines mend it until that server restarts; CONFIG REWRITE, or"
+                            + " ACL SAVE with an aclfile, keeps the change",
+                    lines);
+        }
+    }
+
+    private Told ask(NodeAddress node) {
+        Wire wire = run.dataNode(node);
+        List<String> users = List.of();
+        Map<String, String> settings = new HashMap<>();
+        try {
+            users = wire.askForList("ACL", "LIST");
+        } catch (RedisCommandExecutionException e) {
+            run.tell("The users of " + node + " are not compared, since " + e.getMessage());
+        }
+        try {
+            Equipment.SETTINGS.forEach(name -> settings.putAll(wire.askForMap("CONFIG", "GET", name)));
+        } catch (RedisCommandExecutionException e) {
+            run.tell("The settings of " + node + " are not compared, since " + e.getMessage());
+        }
+        String info = wire.ask("INFO");
+        return new Told(node, new InfoText(info), new Equipment(users, info), settings);
+    }
+
+    private void checkUsers(Told present, Told next) {
+        for (String user : present.equipment.usersLockedOutAt(next.equipment)) {
+            objections.add("the user " + user + " could not log in at " + next.address + " as it does at "
+                    + present.address + ", since servers do not replicate users");
+            lines.add(present.equipment.copyUser(cli, user, present.address, next.address));
+        }
+    }
+
+    private void checkWrites(Told present, Told next, int replicas) {
+        if (Long.parseLong(next.settings.getOrDefault(NEEDED_REPLICAS, "0")) > replicas) {
+            objections.add(next.address + " would refuse all writes: its " + NEEDED_REPLICAS + " is "
+                    + next.settings.get(NEEDED_REPLICAS) + ", and it would have " + replicas);
+            lines.add(cli.at(next.address, "CONFIG SET " + NEEDED_REPLICAS + " " + replicas));
+        }
+        long limit = next.info.number("maxmemory", 0);
+        long used = next.info.number("used_memory", 0) - next.info.number("mem_not_counted_for_evict", 0);
+        long usual = present.info.number("maxmemory", 0);
+        // A replica ignores its limit. With the primary's limit, a full cache just goes on as before.
+        if (limit > 0 && used > limit && (usual == 0 || usual > limit)) {
+            objections.add(next.address + " would evict keys or refuse writes at once: it uses " + used
+                    + " bytes, and its maxmemory is " + limit);
+            lines.add(cli.at(next.address, "CONFIG SET maxmemory " + usual));
+        }
+    }
+
+    private void tellOfOtherDifferences(Told present, Told next) {
+        List<String> differences = new ArrayList<>();
+        present.equipment
+                .modulesMissingAt(next.equipment)
+                .forEach(name -> differences.add("it lacks the module " + name));
+        present.equipment
+                .usersWithOtherRightsAt(next.equipment)
+                .forEach(user -> differences.add("the user " + user + " has other rights"));
+        for (String name : Equipment.SETTINGS) {
+            String here = present.settings.get(name);
+            String there = next.settings.get(name);
+            if (here != null && there != null && !here.equals(there)) {
+                differences.add(name + " is '" + there + "', not '" + here + "'");
+            }
+        }
+        if (!differences.isEmpty()) {
+            run.tell(next.address + " differs from the primary: " + String.join("; ", differences)
+                    + ". lockstep doctor has the lines that make them alike");
+        }
+    }
+}

@@ -1,0 +1,91 @@
+package dev.lockstep.topology;
+
+import io.lettuce.core.RedisCommandExecutionException;
+import io.lettuce.core.RedisException;
+import java.util.Collection;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Finds out by trying what the settings of a server do not tell: who may log in, and who may vote. Changes nothing, but a server
+ * notes a refused login in its {@code ACL LOG}. Not thread-safe.
+ *
+ * <p>Each method throws a {@link RedisException} if a server does not answer.
+ */
+public final class Trials implements AutoCloseable {
+
+    /**
+     * Whether the nodes of a shard could log in at each other as replicas.
+     *
+     * @param refusals for each node that would refuse another one: whom, and with which answer
+     * @param lines for a shell: what mends it. They give a node only a login that the primary was seen to accept
+     */
+    public record Logins(Map<NodeAddress, List<String>> refusals, List<String> lines) {
+
+        /** Nothing is known against any login. */
+        public static final Logins FINE = new Logins(Map.of(), List.of());
+    }
+
+    private final Wires wires;
+
+    /** Opens connections of its own, beside those of the watcher. */
+    public Trials(TopologyWatcher watcher) {
+        wires = new Wires(watcher, null);
+    }
+
+    /** Tries {@code masteruser} and {@code masterauth} of each node at each other one; {@code nodes} include the primary. */
+    public Logins logins(NodeAddress primary, Collection<NodeAddress> nodes) {
+        FollowTrial trial = new FollowTrial(wires);
+        Map<NodeAddress, List<String>> refusals = new TreeMap<>();
+        for (NodeAddress next : nodes) {
+            List<String> objections =
+                    trial.decide(primary, List.of(next), nodes).objections();
+            if (!objections.isEmpty()) {
+                refusals.put(next, objections);
+            }
+        }
+        return new Logins(refusals, trial.decide(primary, nodes, nodes).lines());
+    }
+
+    /** Whether a client that has not logged in may ask a data node about its keys. */
+    public boolean servesStrangers(NodeAddress node) {
+        Wire stranger = wires.another(node);
+        try {
+            return stranger.refusal("RESET") == null && stranger.refusal("DBSIZE") == null;
+        } finally {
+            CompletableFuture<Void> unused = stranger.close();
+        }
+    }
+
+    /** The user as whom sentinels call each other, if this one would refuse it a vote; null if not, or if that is not known. */
+    public @Nullable String userWithoutVote(NodeAddress sentinel) {
+        return userWithoutVote(wires.sentinel(sentinel), wires.deployment());
+    }
+
+    static @Nullable String userWithoutVote(Wire sentinel, Deployment deployment) {
+        // With a star in the place of a candidate's id, the question casts no vote.
+        String question = "SENTINEL IS-MASTER-DOWN-BY-ADDR 127.0.0.1 1 0 *";
+        try {
+            String configured = sentinel.askForMap("SENTINEL", "CONFIG", "GET", "sentinel-user")
+                    .getOrDefault("sentinel-user", "");
+            String user = configured.isEmpty() ? "default" : configured;
+            if (!user.equals(Objects.requireNonNullElse(deployment.sentinelUsername(), "default"))) {
+                String answer = sentinel.ask(("ACL DRYRUN " + user + " " + question).split(" ", -1));
+                return answer.equals("OK") ? null : user;
+            }
+            String refusal = sentinel.refusal(question.split(" ", -1));
+            return refusal != null && refusal.startsWith("NOPERM") ? user : null;
+        } catch (RedisCommandExecutionException notTold) {
+            return null;
+        }
+    }
+
+    @Override
+    public void close() {
+        wires.close();
+    }
+}
