@@ -27,6 +27,16 @@ record Copies(Shard shard, @Nullable Server primary, List<Server> replicas) {
                 replicas.stream().map(change).flatMap(Optional::stream).toList());
     }
 
+    /** How many full copies its primary has begun since it started. */
+    long fullCopies() {
+        return primary == null ? 0 : primary.info().number("sync_full", 0);
+    }
+
+    /** Whether that is more than its replicas account for. */
+    boolean repeatsFullCopies() {
+        return fullCopies() > replicas.size() + 1;
+    }
+
     String name() {
         return shard.name();
     }

@@ -96,44 +96,44 @@ final class LossRules {
     }
 
     private static void replicaBehind(Facts facts, Notes notes) {
-        facts.shards()
-                .forEach(shard -> shard.replicas().forEach(replica -> {
-                    ReplicationInfo info = replica.node().info();
-                    if (!replica.node().reachable() || info == null || info.role() == Role.PRIMARY || info.linkUp()) {
-                        return;
-                    }
-                    if (info.syncInProgress()) {
-                        notes.warn(
-                                replica.where(),
-                                "replica " + replica.where() + " is receiving a full copy from its primary"
-                                        + failingCopies(shard, replica),
-                                "Until that is done it cannot take over, and serves old data or none",
-                                "Wait for it; if it happens again and again, see its log, its disk, backlog-small and replica-buffer-small");
-                        return;
-                    }
-                    String since = info.linkDownSeconds() < 0 ? "" : " for " + info.linkDownSeconds() + " s";
-                    notes.warn(
-                            replica.where(),
-                            "replica " + replica.where() + " has no link to its primary" + since
-                                    + failingCopies(shard, replica) + "; its log says why",
-                            "It serves old data, and lacks every write since if it takes over",
-                            "The end of its log says why: mostly its masterauth, its disk, or an address that it does not reach ("
-                                    + info.primary() + ")");
-                }));
+        facts.shards().forEach(shard -> shard.replicas().forEach(replica -> replicaBehind(shard, replica, notes)));
+    }
+
+    private static void replicaBehind(Copies shard, Server replica, Notes notes) {
+        ReplicationInfo info = replica.node().info();
+        if (!replica.node().reachable() || info == null || info.role() == Role.PRIMARY || info.linkUp()) {
+            return;
+        }
+        if (info.syncInProgress()) {
+            notes.warn(
+                    replica.where(),
+                    "replica " + replica.where() + " is receiving a full copy from its primary"
+                            + failingCopies(shard, replica),
+                    "Until that is done it cannot take over, and serves old data or none",
+                    "Wait for it; if it happens again and again, see its log, its disk, backlog-small and replica-buffer-small");
+            return;
+        }
+        String since = info.linkDownSeconds() < 0 ? "" : " for " + info.linkDownSeconds() + " s";
+        notes.warn(
+                replica.where(),
+                "replica " + replica.where() + " has no link to its primary" + since + failingCopies(shard, replica)
+                        + "; its log says why",
+                "It serves old data, and lacks every write since if it takes over",
+                "The end of its log says why: mostly its masterauth, its disk, or an address that it does not reach ("
+                        + info.primary() + ")");
     }
 
     /** The end of a sentence about a replica that keeps asking for copies and has loaded none; empty for any other. */
     static String failingCopies(Copies shard, Server replica) {
         Server primary = shard.primary();
         ReplicationInfo leads = primary == null ? null : primary.node().info();
-        if (primary == null || leads == null) {
+        if (leads == null) {
             return "";
         }
-        long begun = primary.info().number("sync_full", 0);
         boolean waits = leads.replicas().stream()
                 .anyMatch(attached -> attached.address().equals(replica.address()) && attached.offset() == 0);
-        return waits && begun > shard.replicas().size() + 1
-                ? "; it has not loaded a full copy, and its primary has begun " + begun + " of them"
+        return waits && shard.repeatsFullCopies()
+                ? "; it has not loaded a full copy, and its primary has begun " + shard.fullCopies() + " of them"
                 : "";
     }
 

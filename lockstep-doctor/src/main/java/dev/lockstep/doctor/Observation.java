@@ -77,12 +77,22 @@ public final class Observation implements AutoCloseable {
      */
     public Snapshot settledSnapshot() {
         Facts first = look(Rule.present(), false);
+        if (Rule.findings(Rule.present(), first).isEmpty() && mayMissAReplica(first)) {
+            pause(SECOND_LOOK_MILLIS);
+            first = look(Rule.present(), false);
+        }
         if (Rule.findings(Rule.present(), first).isEmpty()) {
             return snapshot(first, List.of());
         }
         pause(SECOND_LOOK_MILLIS);
         Facts now = look(Rule.present(), false);
         return snapshot(now, Rule.lasting(Rule.present(), now, first));
+    }
+
+    /** Between two failing copies a replica is in no list of its primary, and without sentinels nobody else remembers it. */
+    private boolean mayMissAReplica(Facts facts) {
+        return deployment.mode() == Deployment.Mode.STANDALONE
+                && facts.shards().stream().anyMatch(Copies::repeatsFullCopies);
     }
 
     /** All that is wrong with the deployment, now and as it is set up. */

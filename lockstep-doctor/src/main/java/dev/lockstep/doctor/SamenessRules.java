@@ -37,25 +37,42 @@ final class SamenessRules {
     private static void passwords(Facts facts, Notes notes) {
         for (Copies shard : facts.shards()) {
             Trials.Logins logins = facts.tried().logins().getOrDefault(shard.name(), Trials.Logins.FINE);
-            Cure cure = new Cure();
-            if (logins.lines().stream().anyMatch(line -> line.contains("ACL SETUSER"))) {
-                cure.then("With this, whoever may log in at the primary may do so at its replicas:");
-            }
-            for (String line : logins.lines()) {
-                cure.then(shard.all()
-                        .filter(server -> server.isChangedBy(line))
-                        .findFirst()
-                        .map(server -> line.contains("ACL SETUSER") ? server.keepingUsers(line) : server.keeping(line))
-                        .orElse(line));
-            }
+            String cure = letIn(shard, logins.lines());
             shard.all()
                     .filter(next -> logins.refusals().containsKey(next.address()))
                     .forEach(next -> notes.error(
                             next.where(),
                             String.join("; ", logins.refusals().getOrDefault(next.address(), List.of())),
                             "While it is the primary, these cannot connect to it, and hold old data for good",
-                            cure.toString()));
+                            cure));
         }
+    }
+
+    private static String letIn(Copies shard, List<String> lines) {
+        Cure cure = new Cure();
+        if (lines.stream().anyMatch(line -> line.contains("ACL SETUSER"))) {
+            cure.then("With this, whoever may log in at the primary may do so at its replicas:");
+        }
+        for (String line : lines) {
+            cure.then(shard.all()
+                    .filter(server -> server.isChangedBy(line))
+                    .findFirst()
+                    .map(server -> line.contains("ACL SETUSER") ? server.keepingUsers(line) : server.keeping(line))
+                    .orElse(line));
+        }
+        // Being shut out may be all that has saved a replica from a primary that came back without its data.
+        long ofPrimary = shard.all().findFirst().map(Server::keys).orElse(0L);
+        return shard.replicas().stream()
+                .filter(replica -> replica.info().is("master_link_status", "down") && replica.keys() > 2 * ofPrimary)
+                .findFirst()
+                .map(holder -> new Cure()
+                        .choice(
+                                "You must decide: " + holder.where() + " has far more keys than its primary ("
+                                        + holder.keys() + " against " + ofPrimary
+                                        + "). To let it in, which replaces them by the primary's",
+                                cure.toString()))
+                .orElse(cure)
+                .toString();
     }
 
     private static void eachReplica(Facts facts, BiConsumer<Server, Server> withItsPrimary) {

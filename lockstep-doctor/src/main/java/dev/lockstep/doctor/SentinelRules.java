@@ -42,7 +42,11 @@ final class SentinelRules {
     /** What to do about sentinels that are missed. */
     private static String missed(Facts facts) {
         Electorate electorate = facts.electorate();
-        Cure cure = new Cure().then(electorate.count());
+        Cure cure = new Cure()
+                .then(
+                        electorate.answering() > electorate.known()
+                                ? "The sentinels do not know of each other"
+                                : electorate.count());
         if (electorate.silent() > 0) {
             cure.then("Start those that do not answer, each with the configuration file that it wrote");
         }

@@ -71,7 +71,7 @@ final class Silence {
         ReplicationInfo info = best.node().info();
         String missed = info == null || info.linkDownSeconds() < 0
                 ? "what it has not replicated"
-                : "what the old primary wrote in the last " + info.linkDownSeconds() + " s";
+                : "what it has not replicated; its link has been down for " + info.linkDownSeconds() + " s";
         return new Cure()
                 .then("If no failover is under way, you must decide. Starting " + primary.where()
                         + " again loses nothing that its disk has. If it keeps nothing there, it comes back empty and empties its"

@@ -44,10 +44,11 @@ record WriteCheck(Server server, Targets targets) {
         long good = info.number(GOOD_REPLICAS, Long.MAX_VALUE);
         long needed = server.settings().number(NEEDED_REPLICAS, 1);
         if (good < needed) {
+            String fewer = targets.set(NEEDED_REPLICAS); // empty if the settings were not told
             refusals.add(new Refusal(
                     "NOREPLICAS: " + good + " replicas are in step, and " + NEEDED_REPLICAS + " is " + needed,
                     "Bring the replicas back. Or ask for fewer, so that fewer copies protect each write:\n"
-                            + targets.set(NEEDED_REPLICAS)));
+                            + (fewer.isEmpty() ? server.set(NEEDED_REPLICAS, Long.toString(good)) : fewer)));
         }
         if (evictsNothing() && used() > most()) {
             refusals.add(new Refusal(

@@ -137,7 +137,10 @@ class DecisionsIT {
             assertThat((List<?>) last.command("SENTINEL", "REPLICAS", "mymaster"))
                     .hasSize(1);
 
-            assertThat(cure).contains("# redis-cli", "SENTINEL FAILOVER");
+            shell.paste(chosen(cure), false);
+            await().atMost(BOUND)
+                    .ignoreExceptions()
+                    .until(() -> String.valueOf(replica.command("ROLE")).contains("master"));
         }
     }
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalServer;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Trials;
@@ -12,10 +13,12 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Where ACLs set the passwords, {@code requirepass} tells nothing. */
+/** Logins are tried, since {@code requirepass} tells nothing where ACLs set the passwords. */
+@Tag("long")
 class LoginsIT {
 
     private static boolean servesStrangers(LocalDeployment servers) {
@@ -40,6 +43,23 @@ class LoginsIT {
             assertThat(Patient.awaitFinding(pair.uri(), "passwords-differ").cure())
                     .contains("Set masteruser and masterauth")
                     .doesNotContain("redis-cli");
+        }
+    }
+
+    @Test
+    void a_replica_with_the_last_copy_is_not_let_in_without_a_decision() {
+        LocalRedis plan = LocalRedis.sentinel().replicas(1).password(SECRET).downAfter(Patient.NEVER);
+        try (LocalDeployment group = plan.start()) {
+            LocalServer primary = group.primary();
+            LocalServer replica = group.replicas().get(0);
+            primary.command("SET", "order", "paid");
+            Patient.awaitFollowing(replica, primary);
+            Patient.set(replica, "masterauth", "other");
+            primary.restartEmpty();
+
+            assertThat(Patient.awaitFinding(group.uri(), "passwords-differ").cure())
+                    .contains("(1 against 0)", "\n# redis-cli")
+                    .doesNotContain("\nredis-cli");
         }
     }
 

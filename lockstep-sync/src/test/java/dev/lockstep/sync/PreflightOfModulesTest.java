@@ -71,6 +71,12 @@ class PreflightOfModulesTest {
     }
 
     @Test
+    void theScriptingEngineOfValkeyIsNotMissed() throws Exception {
+        assertThat(warnings(facts("module:name=lua,ver=1\r\n", NOT_ALLOWED), facts("", NOT_ALLOWED)))
+                .isEmpty();
+    }
+
+    @Test
     void aMissingRightIsNamedWhereThereIsSearch() throws Exception {
         ServerFacts plain = facts("", NOT_ALLOWED);
         assertThat(warnings(plain, plain)).isEmpty();
