@@ -7,7 +7,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/** Compares, before a switchover, the primary with each replica that may take over: would applications notice a difference? */
+/** Compares the primary with each replica that may take over, for differences that applications would notice. */
 final class SuccessorCheck {
     /* It refuses only what stops applications. Other differences may be the very purpose of the switchover, so it names them. */
 
