@@ -24,25 +24,25 @@ final class ReleaseRules {
 
     private static void differ(Facts facts, Notes notes) {
         for (Copies shard : facts.shards()) {
-            shard.all()
-                    .forEach(
-                            server -> shard.all()
-                                    .filter(other -> !release(server).canFollow(release(other)))
-                                    .max(Comparator.comparingInt(
-                                            other -> release(other).line()))
-                                    .ifPresent(
-                                            other -> notes.warn(
-                                                    server.where(),
-                                                    "it runs " + release(server) + ", and " + other.where() + " runs "
-                                                            + release(other),
-                                                    "It cannot read what that server sends, and stays without data while that one is the primary",
-                                                    release(server)
-                                                                    .product()
-                                                                    .equals(release(other)
-                                                                            .product())
-                                                            ? "Update replicas first, the primary last, and this one now"
-                                                            : "Run one product on all servers. Redis from 7.4 on and Valkey from 9.0 on have formats of their own")));
+            for (Server server : shard.all().toList()) {
+                shard.all()
+                        .filter(other -> !release(server).canFollow(release(other)))
+                        .max(Comparator.comparingInt(other -> release(other).line()))
+                        .ifPresent(other -> cannotFollow(server, other, notes));
+            }
         }
+    }
+
+    private static void cannotFollow(Server server, Server other, Notes notes) {
+        Release own = release(server);
+        Release theirs = release(other);
+        notes.warn(
+                server.where(),
+                "it runs " + own + ", and " + other.where() + " runs " + theirs,
+                "It cannot read what that server sends, and stays without data while that one is the primary",
+                own.product().equals(theirs.product())
+                        ? "Update replicas first, the primary last, and this one now"
+                        : "Run one product on all servers. Redis from 7.4 on and Valkey from 9.0 on have formats of their own");
     }
 
     private static Release release(Server server) {
