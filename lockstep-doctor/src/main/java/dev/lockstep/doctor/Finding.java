@@ -11,8 +11,8 @@ import org.jspecify.annotations.Nullable;
  * @param server the address of the server that it is about; null if about none, or several
  * @param seen what the servers said
  * @param matters what is lost or old because of it, and when
- * @param cure what mends it. Lines for a shell, which call {@code redis-cli}, stand by themselves: they speak to the servers as
- *     the URI does, with its user and TLS, and take passwords from {@code REDISCLI_AUTH}. Those that lose data begin with {@code #}
+ * @param cure how to fix it. Each {@code redis-cli} command has a line of its own, uses the URI's user and TLS settings, and takes
+ *     the password from {@code REDISCLI_AUTH}. A command that loses data begins with {@code #}
  */
 public record Finding(
         String code,

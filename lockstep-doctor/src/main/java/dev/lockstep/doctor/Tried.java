@@ -15,7 +15,7 @@ import java.util.Set;
  *
  * @param logins by the name of the shard
  * @param open the data nodes that serve clients without a login
- * @param withoutVote for each sentinel that refuses votes to the others: the user as whom they call it
+ * @param withoutVote the sentinels that refuse vote requests, each with the ACL user that lacks the right
  */
 record Tried(Map<String, Trials.Logins> logins, Set<NodeAddress> open, Map<NodeAddress, String> withoutVote) {
 

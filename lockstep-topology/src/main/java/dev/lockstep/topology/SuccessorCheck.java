@@ -30,7 +30,7 @@ final class SuccessorCheck {
      * Compares as much as this user may see.
      *
      * @param replicas how many replicas the next primary will have
-     * @throws SwitchoverException if applications could not log in or write there, with the lines that mend it
+     * @throws SwitchoverException if applications could not log in or write at a successor. Its message has commands that fix this
      */
     void check(NodeAddress primary, Collection<NodeAddress> successors, int replicas) {
         Told present = ask(primary);

@@ -21,8 +21,8 @@ public final class Trials implements AutoCloseable {
     /**
      * Whether the nodes of a shard could log in at each other as replicas.
      *
-     * @param refusals for each node that would refuse another one: whom, and with which answer
-     * @param lines for a shell: what mends it. They give a node only a login that the primary was seen to accept
+     * @param refusals the nodes that refuse a login, each with the nodes that it refuses and its error replies
+     * @param lines shell commands that fix this. They set only logins that the primary has accepted
      */
     public record Logins(Map<NodeAddress, List<String>> refusals, List<String> lines) {
 
@@ -61,7 +61,7 @@ public final class Trials implements AutoCloseable {
         }
     }
 
-    /** The user as whom sentinels call each other, if this one would refuse it a vote; null if not, or if that is not known. */
+    /** Returns the ACL user that sentinels log in with, if this sentinel refuses its vote requests. Null if it accepts them or does not say. */
     public @Nullable String userWithoutVote(NodeAddress sentinel) {
         return userWithoutVote(wires.sentinel(sentinel), wires.deployment());
     }

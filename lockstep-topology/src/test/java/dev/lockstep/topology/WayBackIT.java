@@ -33,7 +33,7 @@ class WayBackIT {
         node.command("CONFIG", "SET", "masteruser", "own");
     }
 
-    /** A user who may see neither users nor as whom nodes log in, so that it is seen only afterwards who cannot. */
+    /** This user may not run ACL or CONFIG, so the switchover finds a wrong login only after the promotion. */
     private static String withoutConfig(LocalDeployment servers) {
         servers.dataNodes()
                 .forEach(node -> node.command(("ACL SETUSER app on >" + SECRET + " ~* +@all -config -acl").split(" ")));
