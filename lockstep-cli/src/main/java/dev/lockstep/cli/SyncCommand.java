@@ -100,6 +100,22 @@ final class SyncCommand implements Callable<Integer> {
     private Rate rate = Rate.NONE;
 
     @Option(
+            names = "--ignore-source-memory",
+            description =
+                    "Start even if the backlog that a copy needs would fill the source's maxmemory. The source may then refuse"
+                            + " writes, or evict keys.",
+            order = 14)
+    private boolean ignoreSourceMemory;
+
+    @Option(
+            names = "--accept-loss",
+            description =
+                    "Copy a source that came back with less than half of its keys, and remove the others from the target."
+                            + " Holds until the copy is live again.",
+            order = 15)
+    private boolean acceptLoss;
+
+    @Option(
             names = "--dry-run",
             description =
                     "Check both sides, print what would fail and what to expect, and change nothing. Exit code 0 if nothing"
@@ -154,7 +170,9 @@ final class SyncCommand implements Callable<Integer> {
                     .exclude(keys.exclude())
                     .databases(keys.databases())
                     .keysPerSecond(rate.keys())
-                    .bytesPerSecond(rate.bytes());
+                    .bytesPerSecond(rate.bytes())
+                    .ignoreSourceMemory(ignoreSourceMemory)
+                    .acceptLoss(acceptLoss);
             settings = common.isGiven("--existing") ? settings.existing(existing) : settings;
             settings = spool == null ? settings : settings.spool(spool);
             return spoolSize == null ? settings : settings.spoolBytes(spoolSize);

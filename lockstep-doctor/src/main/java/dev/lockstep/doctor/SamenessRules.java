@@ -9,6 +9,7 @@ import dev.lockstep.doctor.Rule.Notes;
 import dev.lockstep.topology.Equipment;
 import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.Trials;
+import dev.lockstep.topology.Trials.Fix;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -37,7 +38,7 @@ final class SamenessRules {
     private static void passwords(Facts facts, Notes notes) {
         for (Copies shard : facts.shards()) {
             Trials.Logins logins = facts.tried().logins().getOrDefault(shard.name(), Trials.Logins.FINE);
-            String cure = letIn(shard, logins.lines());
+            String cure = letIn(shard, logins.fixes());
             shard.all()
                     .filter(next -> logins.refusals().containsKey(next.address()))
                     .forEach(next -> notes.error(
@@ -48,17 +49,20 @@ final class SamenessRules {
         }
     }
 
-    private static String letIn(Copies shard, List<String> lines) {
+    private static String letIn(Copies shard, List<Fix> fixes) {
         Cure cure = new Cure();
-        if (lines.stream().anyMatch(line -> line.contains("ACL SETUSER"))) {
+        if (fixes.stream().anyMatch(fix -> fix.kind() == Fix.Kind.USERS)) {
             cure.then("With this, whoever may log in at the primary may do so at its replicas:");
         }
-        for (String line : lines) {
-            cure.then(shard.all()
-                    .filter(server -> server.isChangedBy(line))
-                    .findFirst()
-                    .map(server -> line.contains("ACL SETUSER") ? server.keepingUsers(line) : server.keeping(line))
-                    .orElse(line));
+        for (Fix fix : fixes) {
+            shard.all()
+                    .filter(server -> server.address().equals(fix.node()))
+                    .forEach(server -> cure.then(
+                            switch (fix.kind()) {
+                                case USERS -> server.keepingUsers(fix.line());
+                                case SETTING -> server.keeping(fix.line());
+                                case BY_HAND -> fix.line();
+                            }));
         }
         // Being shut out may be all that has saved a replica from a primary that came back without its data.
         long ofPrimary = shard.all().findFirst().map(Server::keys).orElse(0L);

@@ -126,11 +126,6 @@ record Server(
         return settings.text("aclfile").isEmpty() ? keeping(change) : change + " && " + line("ACL SAVE");
     }
 
-    /** Whether the last command of this line goes to this server. */
-    boolean isChangedBy(String line) {
-        return line.startsWith(line(""), line.lastIndexOf("redis-cli "));
-    }
-
     /** A size as settings take it, rounded up. */
     static String megabytes(long bytes) {
         return (bytes / (1 << 20) + 1) + "mb";

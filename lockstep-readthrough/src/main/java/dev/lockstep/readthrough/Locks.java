@@ -22,8 +22,8 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>There are 1,024 locks, chosen by a hash of the key as it is in Redis. Keys that share one cost a fill now and then,
  * nothing else. Writers share them (but for H2, which has no such locks) and so never wait for one another, in whatever
- * order they take them; and a question waits for nobody. So neither adds a deadlock. {@link LockBudget} limits how many a
- * transaction takes.
+ * order they take them. A question does not wait, except briefly on MariaDB, which may then end it to break a deadlock.
+ * {@link LockBudget} limits how many a transaction takes.
  *
  * <p>Savepoints: PostgreSQL ends a lock at a rollback to an earlier savepoint. So the locks are taken at the end of the
  * outermost transaction. On H2 in one call, after all changes, or writers may find themselves in a deadlock.

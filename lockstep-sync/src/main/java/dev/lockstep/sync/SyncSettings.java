@@ -30,6 +30,7 @@ public final class SyncSettings {
     private final Path spool;
     private final long spoolBytes;
     private final Manner manner;
+    private final Consent consent;
 
     /**
      * How it is copied.
@@ -43,12 +44,17 @@ public final class SyncSettings {
             long bytesPerSecond,
             SyncListener listener) {}
 
-    private SyncSettings(Deployment source, Deployment target, Path spool, long spoolBytes, Manner manner) {
+    /** The guards that the user has switched off. */
+    private record Consent(boolean fullSource, boolean loss) {}
+
+    private SyncSettings(
+            Deployment source, Deployment target, Path spool, long spoolBytes, Manner manner, Consent consent) {
         this.source = source;
         this.target = target;
         this.spool = spool;
         this.spoolBytes = spoolBytes;
         this.manner = manner;
+        this.consent = consent;
     }
 
     static SyncSettings of(Deployment source, Deployment target) {
@@ -62,7 +68,8 @@ public final class SyncSettings {
                 target,
                 Path.of("lockstep-spool"),
                 SPOOL_BYTES,
-                new Manner(null, Selection.ALL, 0, 0, SyncListener.NONE));
+                new Manner(null, Selection.ALL, 0, 0, SyncListener.NONE),
+                new Consent(false, false));
     }
 
     /**
@@ -70,7 +77,7 @@ public final class SyncSettings {
      * set. The same copy started again with the same folder goes on from what is there.
      */
     public SyncSettings spool(Path folder) {
-        return new SyncSettings(source, target, folder, spoolBytes, manner);
+        return new SyncSettings(source, target, folder, spoolBytes, manner, consent);
     }
 
     /** How many bytes that folder may take for each shard of the source; 8 GiB if not set. */
@@ -78,7 +85,7 @@ public final class SyncSettings {
         if (most < 1 << 20) {
             throw new IllegalArgumentException("A spool of " + most + " bytes; expected at least 1 MiB");
         }
-        return new SyncSettings(source, target, spool, most, manner);
+        return new SyncSettings(source, target, spool, most, manner, consent);
     }
 
     /**
@@ -88,6 +95,24 @@ public final class SyncSettings {
     public SyncSettings existing(Existing existing) {
         return with(
                 new Manner(existing, selection(), manner.keysPerSecond(), manner.bytesPerSecond(), manner.listener()));
+    }
+
+    /**
+     * Starts even if the replication backlog that a copy needs would fill the source's {@code maxmemory}. The source may then
+     * refuse writes, or evict keys. Off if not set.
+     */
+    public SyncSettings ignoreSourceMemory(boolean ignore) {
+        return new SyncSettings(source, target, spool, spoolBytes, manner, new Consent(ignore, consent.loss()));
+    }
+
+    /**
+     * Copies a source that has lost its data, and so removes that data from the target too. If not set, a copy that has been
+     * live ends with a {@link SyncException} when its source comes back with a new history and less than half of the keys.
+     *
+     * <p>It holds for each shard until that is live again: a later loss ends the copy as usual.
+     */
+    public SyncSettings acceptLoss(boolean accept) {
+        return new SyncSettings(source, target, spool, spoolBytes, manner, new Consent(consent.fullSource(), accept));
     }
 
     /**
@@ -164,7 +189,7 @@ public final class SyncSettings {
     }
 
     private SyncSettings with(Manner other) {
-        return new SyncSettings(source, target, spool, spoolBytes, other);
+        return new SyncSettings(source, target, spool, spoolBytes, other, consent);
     }
 
     /**
@@ -207,6 +232,14 @@ public final class SyncSettings {
     /** Whether a source without a key may have the target's keys removed. */
     boolean replacesByNothing() {
         return manner.existing() == Existing.REPLACE || manner.existing() == Existing.WIPE;
+    }
+
+    boolean ignoresSourceMemory() {
+        return consent.fullSource();
+    }
+
+    boolean acceptsLoss() {
+        return consent.loss();
     }
 
     Selection selection() {

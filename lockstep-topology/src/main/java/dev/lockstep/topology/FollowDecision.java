@@ -1,8 +1,9 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.Trials.Fix;
+import dev.lockstep.topology.Trials.Fix.Kind;
 import java.util.ArrayList;
 import java.util.Collection;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -16,9 +17,9 @@ import org.jspecify.annotations.Nullable;
  *
  * @param objections who could not, and why; empty if all could
  * @param good the possible successors at which all could
- * @param lines for a shell: what mends it
+ * @param fixes remove the objections
  */
-record FollowDecision(List<String> objections, List<NodeAddress> good, List<String> lines) {
+record FollowDecision(List<String> objections, List<NodeAddress> good, List<Fix> fixes) {
     /* Passwords and users are set at each server, and are not replicated. So a replica that has none of its own, or others
      * than its primary, works well until it is the primary: then nobody can follow it, and only a log says so. Two things
      * mend it. Where the present primary takes a login that its successor refuses, the successor gets the users of the
@@ -73,13 +74,16 @@ record FollowDecision(List<String> objections, List<NodeAddress> good, List<Stri
                 good.add(next);
             }
         }
-        List<String> lines =
-                objections.isEmpty() ? List.of() : lines(primary, successors, logins, different, trial, cli);
-        return new FollowDecision(objections, good, lines);
+        List<Fix> fixes = objections.isEmpty() ? List.of() : fixes(primary, successors, logins, different, trial, cli);
+        return new FollowDecision(objections, good, fixes);
+    }
+
+    List<String> lines() {
+        return fixes.stream().map(Fix::line).toList();
     }
 
     /** What makes all servers take the same logins, and all nodes have one of these. */
-    private static List<String> lines(
+    private static List<Fix> fixes(
             NodeAddress primary,
             Collection<NodeAddress> successors,
             Map<NodeAddress, FollowerLogin> logins,
@@ -102,27 +106,29 @@ record FollowDecision(List<String> objections, List<NodeAddress> good, List<Stri
                     .filter(next -> trial.refusal(next, right) != null)
                     .forEach(different::add);
         }
-        Set<String> lines = new LinkedHashSet<>();
-        different.forEach(next -> lines.add(cli.copyUsers(primary, next)));
+        List<Fix> fixes = new ArrayList<>();
+        different.forEach(next -> fixes.add(new Fix(next, Kind.USERS, cli.copyUsers(primary, next))));
         for (NodeAddress node : wrong) {
             if (right == null) {
-                lines.add("No server tells a password that " + primary + " accepts. Set masteruser and masterauth of "
-                        + node + " to a user that may run ping, replconf and psync there");
+                String task =
+                        "No server tells a password that " + primary + " accepts. Set masteruser and masterauth of "
+                                + node + " to a user that may run ping, replconf and psync there";
+                fixes.add(new Fix(node, Kind.BY_HAND, task));
                 continue;
             }
             FollowerLogin present = Objects.requireNonNull(logins.get(node));
             if (!Objects.equals(present.user(), right.user())) {
-                lines.add(cli.at(
-                        node, "CONFIG SET masteruser " + RedisCli.quoted(right.user() == null ? "" : right.user())));
+                String user = RedisCli.quoted(right.user() == null ? "" : right.user());
+                fixes.add(new Fix(node, Kind.SETTING, cli.at(node, "CONFIG SET masteruser " + user)));
             }
-            lines.add(
-                    right.password() == null
-                            ? cli.at(node, "CONFIG SET masterauth ''")
-                            : model == null
-                                    ? cli.copyPassword(primary, "requirepass", node)
-                                    : cli.copyPassword(model, "masterauth", node));
+            String password = right.password() == null
+                    ? cli.at(node, "CONFIG SET masterauth ''")
+                    : model == null
+                            ? cli.copyPassword(primary, "requirepass", node)
+                            : cli.copyPassword(model, "masterauth", node);
+            fixes.add(new Fix(node, Kind.SETTING, password));
         }
-        return List.copyOf(lines);
+        return fixes;
     }
 
     /** The login that the primary's own settings suggest; null if the primary refuses it. */

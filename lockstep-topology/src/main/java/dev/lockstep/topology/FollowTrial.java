@@ -11,6 +11,8 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -20,10 +22,12 @@ import org.jspecify.annotations.Nullable;
  */
 final class FollowTrial implements FollowDecision.Trial {
 
-    private static final int MOST_TRIES = 5;
+    private static final int MOST_TRIES = 20;
+    private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
     private final Wires wires;
     private final Map<NodeAddress, Map<FollowerLogin, Optional<String>>> refusals = new HashMap<>();
+    private final Map<NodeAddress, Optional<FollowerLogin>> logins = new HashMap<>();
     /** Why some login is not known. */
     private @Nullable String hidden;
     /** Who would tell a login to a user with more rights. */
@@ -61,18 +65,23 @@ final class FollowTrial implements FollowDecision.Trial {
 
     /** Tries the logins that this user may see. */
     FollowDecision decide(NodeAddress primary, Collection<NodeAddress> successors, Collection<NodeAddress> others) {
-        Map<NodeAddress, FollowerLogin> logins = new TreeMap<>();
+        Map<NodeAddress, FollowerLogin> known = new TreeMap<>();
         for (NodeAddress node : others) {
-            try {
-                logins.put(node, FollowerLogin.of(setting(node, "masteruser"), setting(node, "masterauth")));
-            } catch (RedisCommandExecutionException e) {
-                hidden = String.valueOf(e.getMessage());
-                if (hidden.contains("NOPERM")) {
-                    forbidden.add(node);
-                }
-            }
+            logins.computeIfAbsent(node, this::login).ifPresent(login -> known.put(node, login));
         }
-        return FollowDecision.of(primary, successors, logins, this, RedisCli.of(wires.deployment()));
+        return FollowDecision.of(primary, successors, known, this, RedisCli.of(wires.deployment()));
+    }
+
+    private Optional<FollowerLogin> login(NodeAddress node) {
+        try {
+            return Optional.of(FollowerLogin.of(setting(node, "masteruser"), setting(node, "masterauth")));
+        } catch (RedisCommandExecutionException e) {
+            hidden = String.valueOf(e.getMessage());
+            if (hidden.contains("NOPERM")) {
+                forbidden.add(node);
+            }
+            return Optional.empty();
+        }
     }
 
     /** The nodes that did not tell their logins for want of a right. */
@@ -107,6 +116,7 @@ final class FollowTrial implements FollowDecision.Trial {
                 return asked(server, login);
             } catch (RedisConnectionException lost) {
                 // Sentinels cut the connections of a server that they have just reconfigured.
+                LockSupport.parkNanos(PAUSE_NANOS);
             } catch (RedisCommandTimeoutException silent) {
                 break;
             }
@@ -120,8 +130,8 @@ final class FollowTrial implements FollowDecision.Trial {
         try {
             // It has logged in as this process. RESET makes it nobody again, as a replica is that has just connected
             String refusal = stranger.refusal("RESET");
-            if (refusal != null && login.password() == null) {
-                return null;
+            if (refusal != null && (login.password() == null || stranger.refusal("PING") != null)) {
+                return null; // an error that this process gets itself says nothing about the login
             }
             if (login.password() != null) {
                 refusal = login.user() == null

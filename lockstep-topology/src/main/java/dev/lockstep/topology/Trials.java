@@ -22,12 +22,29 @@ public final class Trials implements AutoCloseable {
      * Whether the nodes of a shard could log in at each other as replicas.
      *
      * @param refusals the nodes that refuse a login, each with the nodes that it refuses and its error replies
-     * @param lines shell commands that fix this. They set only logins that the primary has accepted
+     * @param fixes set only logins that the primary has accepted
      */
-    public record Logins(Map<NodeAddress, List<String>> refusals, List<String> lines) {
+    public record Logins(Map<NodeAddress, List<String>> refusals, List<Fix> fixes) {
 
         /** Nothing is known against any login. */
         public static final Logins FINE = new Logins(Map.of(), List.of());
+    }
+
+    /**
+     * One step towards logins that work.
+     *
+     * @param node the server that it changes
+     * @param line for a shell, unless the kind is {@link Kind#BY_HAND}
+     */
+    public record Fix(NodeAddress node, Kind kind, String line) {
+
+        /** What the step changes, and so how the change is kept over a restart. */
+        public enum Kind {
+            USERS,
+            SETTING,
+            /** No command is safe: the line tells the operator what to do. */
+            BY_HAND
+        }
     }
 
     private final Wires wires;
@@ -48,7 +65,7 @@ public final class Trials implements AutoCloseable {
                 refusals.put(next, objections);
             }
         }
-        return new Logins(refusals, trial.decide(primary, nodes, nodes).lines());
+        return new Logins(refusals, trial.decide(primary, nodes, nodes).fixes());
     }
 
     /** Whether a client that has not logged in may ask a data node about its keys. */
