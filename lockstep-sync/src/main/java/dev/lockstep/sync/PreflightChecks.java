@@ -81,7 +81,7 @@ final class PreflightChecks {
         return String.format(Locale.ROOT, "%,d", number);
     }
 
-    private static String mib(long bytes) {
+    static String mib(long bytes) {
         return bytes < 10 * MIB ? number(bytes / 1024) + " KiB" : number(bytes / MIB) + " MiB";
     }
 
@@ -214,16 +214,25 @@ final class PreflightChecks {
                     "Grant +function|dump and ask again. A value that cannot cross stops the copy, and is named");
             return;
         }
-        List<RestoreStamp> refusals = RestoreStamp.refusals(source, target);
+        List<String> refusals = RestoreStamp.refusals(source, target).stream()
+                .map(stamp -> stamp.as().toString())
+                .collect(Collectors.toCollection(ArrayList::new));
+        if (source.knows(RdbFormat.REDIS_8_6) && !target.knows(RdbFormat.REDIS_8_6)) {
+            refusals.add("a stream whose producers use IDMP");
+        }
+        if (source.knows(RdbFormat.REDIS_8_8)) {
+            if (!target.knows(RdbFormat.REDIS_8_8)) {
+                refusals.add("a stream with entries that XNACK gave back");
+            }
+            refusals.add("an array, and other types that Redis brought after 8.6");
+        }
         if (refusals.isEmpty()) {
             ok("All types of the source (form " + source.version() + ") cross to the target (form " + target.version()
                     + ")");
         } else {
             warn(
                     "From form " + source.version() + " to form " + target.version() + " some types do not cross: "
-                            + refusals.stream()
-                                    .map(stamp -> stamp.as().toString())
-                                    .collect(Collectors.joining(", "))
+                            + String.join(", ", refusals)
                             + ". The copy stops at the first key of one",
                     "If the source has such keys, leave them out with --exclude, or choose another target");
         }
@@ -355,11 +364,11 @@ final class PreflightChecks {
 
     private void eviction() {
         for (ServerFacts server : seen.targets()) {
-            String policy = server.text("maxmemory_policy");
-            if (server.number("maxmemory") > 0 && !policy.isEmpty() && !policy.equals("noeviction")) {
+            if (server.mayEvict()) {
                 fail(
                         server.address() + " of the target removes keys by itself when its memory is used up"
-                                + " (maxmemory-policy " + policy + "), so the two would not stay equal",
+                                + " (maxmemory-policy " + server.text("maxmemory_policy")
+                                + "), so the two would not stay equal",
                         "Set maxmemory-policy to noeviction while it is copied to");
             }
         }

@@ -31,7 +31,7 @@ final class PreflightRun {
 
     private static final Logger LOG = LoggerFactory.getLogger(PreflightRun.class);
     private static final long MEASURED_MILLIS = 1_000;
-    private static final String[] OF_SOURCE = {"client-output-buffer-limit"};
+    private static final String[] OF_SOURCE = {"client-output-buffer-limit", SourceChecks.DISKLESS};
     private static final String[] OF_TARGET = {
         "databases", "proto-max-bulk-len", "min-replicas-to-write", "stop-writes-on-bgsave-error"
     };
@@ -71,6 +71,12 @@ final class PreflightRun {
             if (!fatal.isEmpty()) {
                 throw new SyncException(fatal.get(0).toString());
             }
+            for (Finding finding : sourceMemory(sources)) {
+                if (finding.weight() == Weight.FAILS) {
+                    throw new SyncException(finding.toString());
+                }
+                LOG.warn("{}", finding);
+            }
         } catch (Setback e) {
             // Whoever copies is more patient, and tells of it.
             LOG.info("Not everything could be looked at before the copy: {}", e.getMessage());
@@ -109,6 +115,8 @@ final class PreflightRun {
                     new DeploymentFacts(sources, targets, isSharded(), held, owner, rate),
                     settings.selection(),
                     settings.existing()));
+            findings.addAll(sourceMemory(sources));
+            sources.forEach(server -> SourceChecks.snapshot(server).ifPresent(findings::add));
             String circle = here.circleWith(there, settings.selection());
             if (circle != null) {
                 findings.add(new Finding(Weight.FAILS, circle, ""));
@@ -125,6 +133,12 @@ final class PreflightRun {
         } catch (Setback e) {
             throw new SyncException("Not everything could be looked at: " + e.getMessage() + ". Try again", e);
         }
+    }
+
+    private List<Finding> sourceMemory(List<ServerFacts> sources) {
+        return sources.stream()
+                .flatMap(server -> SourceChecks.memory(server, settings.ignoresSourceMemory()).stream())
+                .toList();
     }
 
     private static boolean isEmpty(List<ServerFacts> servers) {

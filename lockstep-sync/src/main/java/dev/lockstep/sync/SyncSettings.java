@@ -253,6 +253,7 @@ public final class SyncSettings {
                 new Throttle(
                         new RateLimit(manner.keysPerSecond(), clock), new RateLimit(manner.bytesPerSecond(), clock)),
                 replacesByNothing(),
+                acceptsLoss(),
                 new LeftOut(listener()));
     }
 

@@ -74,6 +74,12 @@ final class TargetPreparation {
                 store.write(context.selection(), source.identity());
                 return remembered;
             }
+            if (isAnother && !settings.acceptsLoss() && store.knowsOfLoss()) {
+                throw new SyncException(
+                        "The copy in the target was stopped because its source had lost its data, and this"
+                                + " source is another one. Nothing was removed: the target may hold the last copy. To make it equal"
+                                + " to this source all the same, start with --accept-loss");
+            }
             switch (settings.existing()) {
                 case REPLACE -> announce(outlets);
                 case FAIL -> checkEmpty(outlets, isAnother ? "a copy from another source has" : "no copy has");

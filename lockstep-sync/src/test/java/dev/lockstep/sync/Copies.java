@@ -8,7 +8,9 @@ import dev.lockstep.topology.Deployment;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.Optional;
 import java.util.stream.Collectors;
+import org.awaitility.Awaitility;
 
 /** How tests begin a copy, and wait until it is in step. */
 final class Copies {
@@ -49,6 +51,34 @@ final class Copies {
 
     static void awaitInStep(Sync sync, Duration bound) throws InterruptedException {
         assertThat(sync.awaitInStep(bound)).as(sync.progress().toString()).isTrue();
+    }
+
+    /** Waits until some shard is hindered by something that has these words. */
+    static SyncProgress.Lane awaitTrouble(Sync sync, Duration bound, String words) {
+        return Awaitility.await()
+                .atMost(bound)
+                .until(
+                        () -> sync.progress().lanes().stream()
+                                .filter(lane -> lane.trouble().contains(words))
+                                .findAny(),
+                        Optional::isPresent)
+                .orElseThrow();
+    }
+
+    /** Sets so many keys, each to a value of so many bytes. */
+    static void fill(LocalDeployment deployment, String prefix, int keys, int bytes) {
+        try (Writer writer = new Writer(deployment)) {
+            for (int i = 0; i < keys; i++) {
+                writer.send("SET", prefix + i, "x".repeat(bytes));
+            }
+        }
+    }
+
+    /** How many keys begin so. */
+    static int count(LocalDeployment deployment, String prefix) {
+        return deployment.primaries().stream()
+                .mapToInt(server -> ((List<?>) server.command("KEYS", prefix + "*")).size())
+                .sum();
     }
 
     /** How often each of these has been asked for a full copy, such as {@code sync_full:1}. */

@@ -1,14 +1,18 @@
 package dev.lockstep.sync;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.function.UnaryOperator;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Copies that may not be faster than asked for; how much slower is the machine's affair. */
 class ThrottleIT {
@@ -52,5 +56,30 @@ class ThrottleIT {
         // As before: a batch is up to 512 KiB.
         assertThat(time(settings -> settings.bytesPerSecond(1 << 20), 20, "x".repeat(100_000)))
                 .isGreaterThan(Duration.ofMillis(2_000));
+    }
+
+    /** The walk that puts true times of expiry in place has several pages, and the source goes on writing. */
+    @Tag("long")
+    @ParameterizedTest
+    @CsvSource({"300, 0", "0, 25000"})
+    void aSlowCopyBecomesLive(int keysPerSecond, int bytesPerSecond) throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start();
+                Writer writer = new Writer(source)) {
+            for (int i = 0; i < 3_000; i++) {
+                writer.send("SET", "key:" + i, "v", "EX", "9000");
+            }
+            writer.flush();
+            try (Sync sync = Copies.slow(source, target, spool)
+                    .keysPerSecond(keysPerSecond)
+                    .bytesPerSecond(bytesPerSecond)
+                    .start()) {
+                await().atMost(BOUND).until(() -> {
+                    source.primary().command("INCR", "counter");
+                    return sync.progress().lanes().get(0).phase() == SyncProgress.Phase.LIVE;
+                });
+                SyncIT.assertEqual(source, target);
+            }
+        }
     }
 }

@@ -97,25 +97,12 @@ class WhoseDataIT {
     }
 
     @Test
-    void aSourceThatRestartsWithoutItsDataTakesNothingAwayUnlessThatIsWanted() throws InterruptedException {
+    void anEmptySourceEmptiesTheTargetIfThatIsWanted() throws InterruptedException {
         try (LocalDeployment source = server();
                 LocalDeployment target = server()) {
-            LocalServer server = source.primary();
-            server.command("SET", "key", "1");
-            try (Sync sync = settings(source, target).start()) {
-                Copies.awaitInStep(sync, BOUND);
-                server.restartEmpty();
-                awaitTold("empty");
-                assertThat(get(target, "key")).isEqualTo("1");
-            }
-            try (Sync sync = settings(source, target).existing(Existing.REPLACE).start()) {
-                Copies.awaitInStep(sync, BOUND);
-                assertThat(get(target, "key")).isNull();
-                server.command("SET", "key", "2");
-                await().atMost(BOUND).until(() -> "2".equals(get(target, "key")));
-                server.command("FLUSHALL");
-                await("a command like any other").atMost(BOUND).until(() -> get(target, "key") == null);
-            }
+            target.primary().command("SET", "key", "1");
+            copy(settings(source, target).existing(Existing.REPLACE));
+            assertThat(get(target, "key")).isNull();
         }
     }
 

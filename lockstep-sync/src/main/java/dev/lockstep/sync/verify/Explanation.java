@@ -68,7 +68,7 @@ final class Explanation {
         Both<Long> lengths = new Both<>(read.source().told(), read.target().told());
         List<Finding> findings = new ArrayList<>();
         for (Part part : Part.values()) {
-            if (suspect.kinds().contains(part.kind) && part != Part.COUNTED) {
+            if (suspect.kinds().contains(part.kind) && part != Part.COUNTED && part != Part.OWNER) {
                 findings.add(new Finding(part.kind, words(part, type, lengths, samples, hashKey[0])));
             }
         }
@@ -93,7 +93,7 @@ final class Explanation {
             case GROUP -> "groups: " + counts("group", found, more);
             case READ_COUNT, COUNTED -> "entries read: " + counts("group", found, more);
             case CONSUMER -> "consumers: " + counts("consumer", found, more);
-            case PENDING -> "pending: " + counts("entry", found, more);
+            case PENDING, OWNER -> "pending: " + counts("entry", found, more);
         };
     }
 

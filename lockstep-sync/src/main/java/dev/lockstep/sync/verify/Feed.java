@@ -51,6 +51,11 @@ final class Feed {
         return this;
     }
 
+    /** See {@link Elements#delivered}. */
+    void delivered(long times) {
+        elements.delivered(times);
+    }
+
     /** The element is complete. */
     void end(Part part) {
         name.finish();

@@ -42,8 +42,21 @@ record KeyState(String type, Expiry expiry, Tally content, long readAt, boolean 
                 kinds.add(part.kind);
             }
         }
-        if (!source.content.sameAs(target.content, Part.COUNTED)) {
-            kinds.remove(Part.COUNTED.kind); // replicas of a 7.0 server forget it, as does a copy that is fed like them
+        kinds.removeAll(notReplicated(source.content, target.content));
+        return kinds;
+    }
+
+    /** The differences of a stream that even a replica of the source would show. */
+    private static Set<Difference.Kind> notReplicated(Tally source, Tally target) {
+        EnumSet<Difference.Kind> kinds = EnumSet.noneOf(Difference.Kind.class);
+        if (!source.sameAs(target, Part.COUNTED)) {
+            kinds.add(Difference.Kind.READ_COUNT); // replicas of a 7.0 server forget it
+        }
+        if (source.count(Part.CONSUMER) > target.count(Part.CONSUMER)) {
+            kinds.add(Difference.Kind.CONSUMER); // it has read nothing, or else what is pending differs too
+        }
+        if (source.sameAs(target, Part.OWNER) && source.deliveries() > target.deliveries()) {
+            kinds.add(Difference.Kind.PENDING); // a consumer has read its own pending entries again
         }
         return kinds;
     }

@@ -17,7 +17,9 @@ public enum Part {
     /** How many entries each group has read, where it is known. */
     READ_COUNT(6, Difference.Kind.READ_COUNT),
     /** Of which groups that is known. Where the two sides know it of others, it is not compared. */
-    COUNTED(7, Difference.Kind.READ_COUNT);
+    COUNTED(7, Difference.Kind.READ_COUNT),
+    /** The same entries as {@link #PENDING}, without how often each was delivered. */
+    OWNER(8, Difference.Kind.PENDING);
 
     /** From 0 without gaps. */
     final int place;

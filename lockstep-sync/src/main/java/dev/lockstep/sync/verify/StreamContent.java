@@ -237,6 +237,8 @@ final class StreamContent implements Content {
         private static final int ID = 0;
         private static final int TIMES = 3;
         private final Group group;
+        private byte[] id = {};
+        private byte[] owner = {};
 
         Pending(Group group) {
             this.group = group;
@@ -249,23 +251,30 @@ final class StreamContent implements Content {
             }
             if (index == ID) {
                 group.after = "(" + NodeReads.text(bytes);
-                feed.name(ByteBuffer.wrap(group.name)).name(bytes);
+                id = copy(bytes);
             } else {
-                feed.body(bytes);
+                owner = copy(bytes);
             }
         }
 
         @Override
         public void number(long number, int depth, int index) {
             if (index == TIMES) {
-                feed.body(number);
+                owned().end(Part.OWNER);
+                owned().body(number).end(Part.PENDING);
+                feed.delivered(number);
             }
+        }
+
+        private Feed owned() {
+            return feed.name(ByteBuffer.wrap(group.name))
+                    .name(ByteBuffer.wrap(id))
+                    .body(ByteBuffer.wrap(owner));
         }
 
         @Override
         public void end(int depth, int index) {
             if (depth == 1) {
-                feed.end(Part.PENDING);
                 group.morePending = index + 1 == PENDING_PAGE;
             }
         }

@@ -15,6 +15,7 @@ final class Tally implements Elements {
 
     private final SipHash hash;
     private final long[] sums = new long[WORDS * PARTS];
+    private long deliveries;
 
     Tally(SipHash hash) {
         this.hash = hash;
@@ -34,6 +35,16 @@ final class Tally implements Elements {
         sums[at + 1] += hash.high() + (Long.compareUnsigned(low, sums[at]) < 0 ? 1 : 0);
         sums[at] = low;
         sums[at + 2]++;
+    }
+
+    @Override
+    public void delivered(long times) {
+        deliveries += times;
+    }
+
+    /** How often the pending entries of a stream were delivered, all together. */
+    long deliveries() {
+        return deliveries;
     }
 
     /** How many elements a part has. */

@@ -222,11 +222,6 @@ class VerifyIT {
                         "XGROUP CREATECONSUMER stream:groups g2 new"),
                 of(
                         "stream:groups",
-                        Kind.CONSUMER,
-                        "consumers: 1 consumer is missing in the target",
-                        "XGROUP DELCONSUMER stream:groups g1 idle"),
-                of(
-                        "stream:groups",
                         Kind.PENDING,
                         "pending: 1 entry is missing in the target",
                         "XACK stream:groups g1 5-3"),

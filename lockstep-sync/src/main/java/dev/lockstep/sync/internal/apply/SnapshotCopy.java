@@ -135,9 +135,10 @@ public final class SnapshotCopy {
     private void carry() throws IOException, InterruptedException, Setback {
         RestoreStamp stamp = stamps.computeIfAbsent(splitter.value().type(), type -> RestoreStamp.of(type, target));
         RdbString key = splitter.key();
-        if (!stamp.crosses()) {
+        String refusal = splitter.value().refusal(stamp);
+        if (refusal != null) {
             throw new Obstacle("The key '" + SnapshotKeys.shown(key) + "' (database " + splitter.db()
-                    + ") cannot be copied: " + stamp.refusal());
+                    + ") cannot be copied: " + refusal);
         }
         if (route.isSharded() && splitter.db() != 0) {
             throw new Obstacle("The key '" + SnapshotKeys.shown(key) + "' is in database " + splitter.db()

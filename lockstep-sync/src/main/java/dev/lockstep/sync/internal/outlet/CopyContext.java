@@ -12,7 +12,9 @@ import dev.lockstep.sync.internal.trouble.Setback;
 import dev.lockstep.topology.NodeAddress;
 import io.netty.channel.EventLoopGroup;
 import java.time.Duration;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 
@@ -28,6 +30,7 @@ public final class CopyContext {
     private final Clocks clocks;
     private final Libraries libraries = new Libraries();
     private final Asked asked;
+    private final Set<Integer> liveOnce = ConcurrentHashMap.newKeySet();
     private volatile TargetFacts facts = new TargetFacts(new TargetShape(false, 1), null, new HashKey(0, 0), () -> 0);
 
     /**
@@ -44,9 +47,15 @@ public final class CopyContext {
      * @param selection what is copied
      * @param throttle how fast at the most
      * @param replacesByNothing whether a source without a key may have the target's keys removed
+     * @param acceptsLoss whether a source that has lost its data is copied all the same
      * @param leftOut told, for people, what cannot be copied
      */
-    public record Asked(Selection selection, Throttle throttle, boolean replacesByNothing, Consumer<String> leftOut) {}
+    public record Asked(
+            Selection selection,
+            Throttle throttle,
+            boolean replacesByNothing,
+            boolean acceptsLoss,
+            Consumer<String> leftOut) {}
 
     /** Who connects to the target, and who drives the connections. */
     public record Doors(LinkOpener opener, EventLoopGroup loops) {}
@@ -131,6 +140,15 @@ public final class CopyContext {
 
     public boolean replacesByNothing() {
         return asked.replacesByNothing();
+    }
+
+    /** Whether the user has accepted that this source shard lost its data. That ends once its copy is live again. */
+    public boolean acceptsLoss(int lane) {
+        return asked.acceptsLoss() && !liveOnce.contains(lane);
+    }
+
+    public void noteLive(int lane) {
+        liveOnce.add(lane);
     }
 
     public Consumer<String> leftOut() {

@@ -25,7 +25,10 @@ public record CopyMemory(
 
     public static final CopyMemory NOTHING = new CopyMemory(List.of(), null, null, false);
 
-    /** Fields of {@link TargetStore#RECORDS}, beside one for each source shard, which is called by its number. */
+    /**
+     * Fields of {@link TargetStore#RECORDS}, beside one for each source shard, which is called by its number. Add no more:
+     * released versions stop at a field that they do not know. {@link Notes} has room.
+     */
     static final String SELECTION = "selection";
 
     static final String SOURCE = "source";

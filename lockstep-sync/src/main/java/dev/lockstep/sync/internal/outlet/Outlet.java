@@ -85,10 +85,18 @@ public final class Outlet implements Link.Fate, AutoCloseable {
      * @param receiver of the replies, on the event loop
      */
     public void send(ByteBuf requests, int replies, Consumer<Reply> receiver) throws Setback, InterruptedException {
+        send(requests, replies, receiver, true);
+    }
+
+    /** @param throttled whether the bytes count for the rate */
+    void send(ByteBuf requests, int replies, Consumer<Reply> receiver, boolean throttled)
+            throws Setback, InterruptedException {
         int bytes = requests.readableBytes();
         boolean sent = false;
         try {
-            throttle.bytes().take(bytes);
+            if (throttled) {
+                throttle.bytes().take(bytes);
+            }
             await(() -> unanswered < mostBytes && link().isWritable());
             lock.lock();
             try {

@@ -13,6 +13,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.BitSet;
 import java.util.List;
 import java.util.function.Consumer;
@@ -53,6 +54,27 @@ public final class Sweep {
                     remove(outlet, keys);
                 })
                 .run();
+    }
+
+    /**
+     * The keys that the target has.
+     *
+     * @param lacking how many of them {@link #allBut} would remove
+     */
+    public record Count(long all, long lacking) {}
+
+    /** Counts, and changes nothing. */
+    public Count count(KeyHashes present) throws Setback, InterruptedException {
+        long[] all = {0};
+        long[] lacking = {0};
+        walk(-1, (node, outlet, database, keys) -> {
+                    all[0] += keys.size();
+                    lacking[0] += keys.stream()
+                            .filter(key -> present.lacks(database, ByteBuffer.wrap(key)))
+                            .count();
+                })
+                .run();
+        return new Count(all[0], lacking[0]);
     }
 
     /** Whether no such key is found. If there may be many others to be looked through, they are not: then it says no. */
@@ -135,7 +157,11 @@ public final class Sweep {
         if (keys.isEmpty()) {
             return;
         }
-        outlet.take(keys.size());
+        // The walk for true times begins again whenever the stream is a second late, as it would be behind each page.
+        boolean throttled = Arrays.equals(command, UNLINK);
+        if (throttled) {
+            outlet.take(keys.size());
+        }
         ByteBuf out = outlet.link().buffer(64 * keys.size());
         for (int i = 0; i < keys.size(); i++) {
             Resp.header(out, '*', more == null ? 2 : 3);
@@ -145,16 +171,20 @@ public final class Sweep {
                 Resp.bulk(out, more.get(i));
             }
         }
-        outlet.send(out, keys.size(), reply -> {
-            if (reply instanceof Reply.Failure failure) {
-                outlet.fail(new Outlet.Trouble(
-                        outlet.node() + " answered " + new String(command, StandardCharsets.US_ASCII) + " with: "
-                                + failure.text(),
-                        !PassingErrors.isPassing(failure),
-                        -1));
-            }
-            receiver.accept(reply);
-        });
+        outlet.send(
+                out,
+                keys.size(),
+                reply -> {
+                    if (reply instanceof Reply.Failure failure) {
+                        outlet.fail(new Outlet.Trouble(
+                                outlet.node() + " answered " + new String(command, StandardCharsets.US_ASCII)
+                                        + " with: " + failure.text(),
+                                !PassingErrors.isPassing(failure),
+                                -1));
+                    }
+                    receiver.accept(reply);
+                },
+                throttled);
         outlet.drain();
     }
 }

@@ -67,6 +67,15 @@ public final class CutValue {
         return window.pinned() >= 0;
     }
 
+    /** Why the value cannot cross as the stamp says, as a sentence; null if it can. */
+    public @Nullable String refusal(RestoreStamp stamp) {
+        if (stamp.as() == type || stamp.as() == RdbType.SET) {
+            return stamp.refusal();
+        }
+        String loss = walk.stream().lossIn(stamp.as());
+        return loss == null ? null : loss + ", or leave the key out with --exclude, or copy to a newer server.";
+    }
+
     /** Whether its payload can be written at once; if not, it is read from the snapshot once more. */
     public boolean atHand(RestoreStamp stamp) {
         return held() && (stamp.as() == type || stamp.as() == RdbType.SET);
@@ -109,7 +118,9 @@ public final class CutValue {
      * @throws Obstacle if the target needs an older form, and the value is too large to be rewritten
      */
     public RestorePayload payload(RestoreStamp stamp) {
-        long[] cuts = stamp.as() == type ? NOTHING : stamp.as() == RdbType.STREAM_2 ? walk.activeTimes() : null;
+        long[] cuts = stamp.as() == type
+                ? NOTHING
+                : stamp.as() == RdbType.SET ? null : walk.stream().cutsFor(stamp.as());
         if (cuts == null) {
             throw new Obstacle("A value of " + length() + " bytes is too large to be rewritten as " + stamp.as()
                     + ", which is what the target knows: " + here() + ". Copy to a newer server.");

@@ -96,6 +96,10 @@ public final class DumpPayload {
                 throw new Obstacle("A payload of " + payload.length + " bytes holds no value");
             }
             CutValue value = splitter.value();
+            String refusal = value.refusal(stamp);
+            if (refusal != null) {
+                throw new Obstacle(refusal);
+            }
             ByteBuf out = Unpooled.buffer(payload.length);
             if (value.atHand(stamp)) {
                 value.writePayload(out, stamp);

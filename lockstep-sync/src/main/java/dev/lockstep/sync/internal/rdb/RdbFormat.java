@@ -18,6 +18,8 @@ public record RdbFormat(int version) {
     private static final int LAST_COMMON = 11;
 
     public static final RdbFormat REDIS_7 = new RdbFormat(10);
+    public static final RdbFormat REDIS_8_6 = new RdbFormat(13);
+    public static final RdbFormat REDIS_8_8 = new RdbFormat(14);
     /** How many bytes a snapshot begins with. */
     static final int MAGIC = 9;
 
@@ -89,7 +91,8 @@ public record RdbFormat(int version) {
             case 11 -> "Redis 7.2 or Valkey 7.2 to 8.1";
             case 12 -> "Redis 7.4 to 8.4";
             case 13 -> "Redis 8.6";
-            default -> version < 7 ? "a Redis before 3.2" : "a Redis later than 8.6";
+            case 14 -> "Redis 8.8";
+            default -> version < 7 ? "a Redis before 3.2" : "a Redis later than 8.8";
         };
     }
 }

@@ -28,6 +28,7 @@ public enum RdbType {
     HASH_METADATA(24, 12, "a hash with field TTLs of Redis 7.4"),
     HASH_LISTPACK_EX(25, 12, "a small hash with field TTLs of Redis 7.4"),
     STREAM_4(26, 13, "a stream of Redis 8.6"),
+    STREAM_5(27, 14, "a stream of Redis 8.8"),
     /** Not a key's value: it stands by itself, and FUNCTION RESTORE takes it as a payload of the same make. */
     FUNCTION(245, 10, "a function library");
 
@@ -76,7 +77,10 @@ public enum RdbType {
     RdbType older() {
         return switch (this) {
             case SET_LISTPACK -> SET;
+            case STREAM_5 -> STREAM_4;
+            case STREAM_4 -> STREAM_3;
             case STREAM_3 -> STREAM_2;
+            case STREAM_2 -> STREAM;
             default -> null;
         };
     }

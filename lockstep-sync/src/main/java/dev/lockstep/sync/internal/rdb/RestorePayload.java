@@ -15,8 +15,6 @@ public final class RestorePayload {
     /** Version and checksum. */
     public static final int FOOTER = 2 + Long.BYTES;
 
-    private static final int CUT = 8;
-
     private final SnapshotBytes snapshot;
     private final RestoreStamp stamp;
     private final long from;
@@ -31,7 +29,7 @@ public final class RestorePayload {
     /**
      * @param from where the value begins in the snapshot
      * @param to where it ends
-     * @param cuts where in between 8 bytes are left out, ascending
+     * @param cuts where each part begins and ends that is left out, in ascending pairs
      */
     RestorePayload(SnapshotBytes snapshot, RestoreStamp stamp, long from, long to, long[] cuts) {
         this.snapshot = snapshot;
@@ -62,7 +60,11 @@ public final class RestorePayload {
 
     /** How long the whole payload is. */
     long length() {
-        return length(to - from - (long) CUT * cuts.length);
+        long kept = to - from;
+        for (int i = 0; i < cuts.length; i += 2) {
+            kept -= cuts[i + 1] - cuts[i];
+        }
+        return length(kept);
     }
 
     /**
@@ -90,8 +92,8 @@ public final class RestorePayload {
             read(out, (int) Math.min(atMost, end - at));
         }
         if (at == end && cut < cuts.length) {
-            at += CUT;
-            cut++;
+            at = cuts[cut + 1];
+            cut += 2;
         }
         if (at == to) {
             footer(out, crc, stamp.version());

@@ -1,14 +1,9 @@
 package dev.lockstep.sync.internal.rdb;
 
 import java.io.IOException;
-import java.util.Arrays;
-import org.jspecify.annotations.Nullable;
 
 /** Finds the end of a value in a snapshot: walks over its lengths, and does not look at its bytes. Not thread-safe. */
 final class ValueWalk {
-
-    private static final int STREAM_ID = 16;
-    private static final int MOST_CONSUMERS = 1 << 20;
 
     private final RdbWindow window;
     // made once, not for every value
@@ -19,19 +14,15 @@ final class ValueWalk {
     private final Part memberWithNumber = this::memberWithNumber;
     private final Part pairWithTime = this::pairWithTime;
     private final Part pairWithTtl = this::pairWithTtl;
-    private final Part pending = this::pending;
-    private final Part pendingId = this::pendingId;
-    private final Part message = this::message;
-    private long[] activeTimes = new long[8];
-    private int consumers;
+    private final StreamWalk stream;
 
     ValueWalk(RdbWindow window) {
         this.window = window;
+        this.stream = new StreamWalk(window);
     }
 
     /** Goes from the first byte of a value of this type to the one behind its last. */
     void over(RdbType type) throws IOException, InterruptedException {
-        consumers = 0;
         switch (type) {
             case STRING, HASH_ZIPMAP, LIST_ZIPLIST, SET_INTSET, ZSET_ZIPLIST, HASH_ZIPLIST -> window.skipString();
             case HASH_LISTPACK, ZSET_LISTPACK, SET_LISTPACK, FUNCTION -> window.skipString();
@@ -53,14 +44,13 @@ final class ValueWalk {
                 window.number();
                 moduleFields();
             }
-            case STREAM -> stream(1);
-            case STREAM_2 -> stream(2);
-            case STREAM_3 -> stream(3);
-            case STREAM_4 -> {
-                stream(3);
-                idempotence();
-            }
+            case STREAM, STREAM_2, STREAM_3, STREAM_4, STREAM_5 -> stream.over(type);
         }
+    }
+
+    /** What the walk over the last stream has found. */
+    StreamWalk stream() {
+        return stream;
     }
 
     /** One part of a value of several. */
@@ -72,12 +62,6 @@ final class ValueWalk {
     private void each(Part part) throws IOException, InterruptedException {
         for (long left = window.count(); left > 0; left--) {
             part.over();
-        }
-    }
-
-    private void numbers(int count) throws IOException, InterruptedException {
-        for (int i = 0; i < count; i++) {
-            window.number();
         }
     }
 
@@ -141,66 +125,5 @@ final class ValueWalk {
                         + Long.toUnsignedString(kind));
             }
         }
-    }
-
-    /** Entries, counters and groups. The numbers among them use all 64 bits. */
-    private void stream(int form) throws IOException, InterruptedException {
-        each(pair);
-        numbers(form >= 2 ? 8 : 3);
-        for (long groups = window.count(); groups > 0; groups--) {
-            window.skipString();
-            numbers(form >= 2 ? 3 : 2);
-            each(pending);
-            for (long left = window.count(); left > 0; left--) {
-                tail(8);
-                if (form >= 3) {
-                    activeTime();
-                }
-                each(pendingId);
-            }
-        }
-    }
-
-    private void activeTime() throws IOException, InterruptedException {
-        if (consumers < MOST_CONSUMERS) {
-            if (consumers == activeTimes.length) {
-                activeTimes = Arrays.copyOf(activeTimes, 2 * consumers);
-            }
-            activeTimes[consumers] = window.position();
-        }
-        consumers++;
-        window.skip(8);
-    }
-
-    /**
-     * Where in the snapshot the times of 8 bytes stand that tell when a stream's consumers were last active, which servers
-     * before 7.2 do not know; null if the stream has too many consumers to remember that.
-     */
-    long @Nullable [] activeTimes() {
-        return consumers > MOST_CONSUMERS ? null : Arrays.copyOf(activeTimes, consumers);
-    }
-
-    private void pending() throws IOException, InterruptedException {
-        window.skip(STREAM_ID + 8);
-        window.number();
-    }
-
-    private void pendingId() throws IOException, InterruptedException {
-        window.skip(STREAM_ID);
-    }
-
-    /** What a stream remembers of its producers' messages, so that none is added twice. */
-    private void idempotence() throws IOException, InterruptedException {
-        numbers(2);
-        for (long producers = window.count(); producers > 0; producers--) {
-            window.skipString();
-            each(message);
-        }
-        numbers(2);
-    }
-
-    private void message() throws IOException, InterruptedException {
-        window.skipString();
-        numbers(2);
     }
 }

@@ -24,9 +24,6 @@ public final class Probe implements AutoCloseable {
     /** What a transaction does not queue but does: it is tried in a rehearsal only. */
     private static final Set<String> NOT_QUEUED = Set.of("multi", "exec", "psync", "replconf");
 
-    /** INFO has a line of this name for each module. */
-    private static final String MODULE = "module";
-
     private static final Pattern MODULE_NAME = Pattern.compile("(?:^| )name=([^,]+)");
 
     private final Link link;
@@ -68,20 +65,6 @@ public final class Probe implements AutoCloseable {
         return ask(Words.of(words));
     }
 
-    /** The lines of INFO. */
-    private Map<String, String> info() throws Setback, InterruptedException {
-        Map<String, String> info = new HashMap<>();
-        for (String line : String.valueOf(Replies.text(ask("INFO"))).split("\r\n", -1)) {
-            int colon = line.indexOf(':');
-            if (colon > 0) {
-                String name = line.substring(0, colon);
-                String value = line.substring(colon + 1);
-                info.merge(name, value, (one, other) -> name.equals(MODULE) ? one + " " + other : other);
-            }
-        }
-        return info;
-    }
-
     /** What it tells of itself that costs it nothing: INFO, and some settings if its user may see them. */
     public ServerFacts briefly(String... settings) throws Setback, InterruptedException {
         Map<String, String> config = new HashMap<>();
@@ -91,7 +74,7 @@ public final class Probe implements AutoCloseable {
                 config.put(setting, String.valueOf(Replies.text(told.get(1))));
             }
         }
-        return new ServerFacts(link.node(), info(), config, List.of(), null, null, 0, 0, ServerFacts.Rights.NOT_ASKED);
+        return ServerFacts.of(link.node(), ask("INFO"), config);
     }
 
     /**
@@ -111,7 +94,7 @@ public final class Probe implements AutoCloseable {
                 brief.address(),
                 brief.info(),
                 brief.config(),
-                modules(brief.text(MODULE)),
+                modules(brief.text(ServerFacts.MODULE)),
                 indexes(),
                 dump == null ? RdbFormat.before7(brief.text("redis_version")) : RdbFormat.ofPayload(dump),
                 Replies.elements(ask("FUNCTION", "LIST")).size(),

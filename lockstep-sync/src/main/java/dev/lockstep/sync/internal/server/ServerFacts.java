@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.server;
 
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.topology.NodeAddress;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -30,6 +31,9 @@ public record ServerFacts(
         long aheadMillis,
         Rights rights) {
 
+    /** INFO has a line of this name for each module. */
+    static final String MODULE = "module";
+
     /**
      * What a user may do of what a copy needs.
      *
@@ -46,6 +50,20 @@ public record ServerFacts(
             List<String> absent,
             List<String> unknown) {
         static final Rights NOT_ASKED = new Rights(null, false, List.of(), List.of(), List.of());
+    }
+
+    /** What a reply to {@code INFO} tells; nothing if it is an error. */
+    public static ServerFacts of(NodeAddress address, Reply reply, Map<String, String> config) {
+        Map<String, String> info = new HashMap<>();
+        for (String line : String.valueOf(Replies.text(reply)).split("\r\n", -1)) {
+            int colon = line.indexOf(':');
+            if (colon > 0) {
+                String name = line.substring(0, colon);
+                String value = line.substring(colon + 1);
+                info.merge(name, value, (one, other) -> name.equals(MODULE) ? one + " " + other : other);
+            }
+        }
+        return new ServerFacts(address, info, config, List.of(), null, null, 0, 0, Rights.NOT_ASKED);
     }
 
     public String text(String field) {
@@ -68,6 +86,12 @@ public record ServerFacts(
         } catch (NumberFormatException e) {
             return otherwise;
         }
+    }
+
+    /** Whether the server removes keys by itself when its memory is used up. */
+    public boolean mayEvict() {
+        String policy = text("maxmemory_policy");
+        return number("maxmemory") > 0 && !policy.isEmpty() && !policy.equals("noeviction");
     }
 
     /** How many keys each database has. */

@@ -8,10 +8,8 @@ import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.outlet.TargetRefused;
 import dev.lockstep.sync.internal.rdb.ModuleData;
-import dev.lockstep.sync.internal.rdb.RdbDamage;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.SnapshotFile;
-import dev.lockstep.sync.internal.trouble.Divergence;
 import dev.lockstep.sync.internal.trouble.Obstacle;
 import dev.lockstep.sync.internal.trouble.Setback;
 import java.io.IOException;
@@ -111,13 +109,7 @@ final class FullCopy {
         } catch (TargetRefused e) {
             throw new Obstacle(new SnapshotKeys(snapshot).nameAt(e.place()) + ": " + e.getMessage(), e);
         } catch (Obstacle e) {
-            context.ownership().check();
-            way.source()
-                    .abandon(generation, String.valueOf(e.getMessage())); // the next one may lack what was in the way
-            if (e.getCause() instanceof RdbDamage) {
-                throw new Divergence(String.valueOf(e.getMessage()));
-            }
-            throw e;
+            throw way.giveUp(generation, e);
         }
     }
 

@@ -30,6 +30,10 @@ public final class Inlet implements SourceListener, AutoCloseable {
     private volatile @Nullable Generation refused;
 
     private volatile String trouble = "";
+    /** Why the last snapshot did not arrive; empty once one has. Outlasts the start of the next try. */
+    private volatile String snapshotTrouble = "";
+
+    private volatile boolean copying;
     private volatile @Nullable String stopped;
 
     /**
@@ -135,7 +139,7 @@ public final class Inlet implements SourceListener, AutoCloseable {
     void check(Generation generation) throws Setback {
         checkStopped();
         if (spool.current() != generation) {
-            throw new Setback("the source began a new full copy");
+            throw new Setback(snapshotTrouble.isEmpty() ? "the source began a new full copy" : snapshotTrouble);
         }
     }
 
@@ -159,7 +163,7 @@ public final class Inlet implements SourceListener, AutoCloseable {
 
     /** Why nothing arrives, for people; empty if that is not known. */
     public String trouble() {
-        return trouble;
+        return trouble.isEmpty() ? snapshotTrouble : trouble;
     }
 
     @Override
@@ -167,12 +171,23 @@ public final class Inlet implements SourceListener, AutoCloseable {
             Generation generation, @Nullable Generation former, NodeAddress node, String why) {
         refused = former == null ? refused : former;
         trouble = "";
+        copying = true;
         notifyAll();
+    }
+
+    @Override
+    public void snapshotArrived(Generation generation) {
+        copying = false;
+        snapshotTrouble = "";
     }
 
     @Override
     public void disconnected(String why) {
         trouble = why;
+        if (copying) {
+            copying = false;
+            snapshotTrouble = why;
+        }
     }
 
     @Override

@@ -6,6 +6,8 @@ import dev.lockstep.sync.internal.custody.Custody;
 import dev.lockstep.sync.internal.custody.SlotTakeover;
 import dev.lockstep.sync.internal.key.Slots;
 import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.Evictions;
+import dev.lockstep.sync.internal.outlet.Notes;
 import dev.lockstep.sync.internal.outlet.Outlets;
 import dev.lockstep.sync.internal.outlet.Replicated;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
@@ -178,17 +180,18 @@ public final class ShardCopy implements Runnable {
     private void runOnce() throws Setback, InterruptedException, IOException {
         try (Outlets outlets = context.connect();
                 SourceNodes nodes = sharding == null ? null : sharding.nodes().get()) {
+            TargetStore store = new TargetStore(outlets, context.patience());
             ShardWay way = new ShardWay(
                     lane,
                     source,
                     reader,
                     context,
                     outlets,
-                    new TargetStore(outlets, context.patience()),
+                    store,
                     Replicated.by(outlets, context),
+                    new Evictions(outlets, new Notes(store, lane), context.patience()),
                     this::bits,
                     progress);
-            TargetStore store = way.store();
             ShardRecord record = store.record(lane);
             if (record != null && diverged.get() != null) {
                 giveUp(store, record);
@@ -198,6 +201,7 @@ public final class ShardCopy implements Runnable {
                 goOn(way, record, nodes == null || sharding == null ? null : gate(way, sharding.custody(), nodes));
             } catch (Divergence e) {
                 diverged.compareAndSet(null, e.getMessage());
+                progress.phase(ShardRecord.Phase.DIVERGED);
                 ShardRecord now = store.record(lane);
                 if (now != null) {
                     giveUp(store, now);
@@ -239,9 +243,13 @@ public final class ShardCopy implements Runnable {
     private void goOn(ShardWay way, @Nullable ShardRecord latest, @Nullable LaneGate atGate)
             throws Setback, InterruptedException, IOException {
         TargetStore store = way.store();
-        ShardRecord remembered = latest == null || latest.phase() == ShardRecord.Phase.DIVERGED
-                ? latest
-                : store.watch(latest).check();
+        ShardRecord remembered = latest;
+        if (latest == null || latest.phase() == ShardRecord.Phase.DIVERGED) {
+            way.evictions().awaitEnd(); // before the source makes a snapshot
+        } else {
+            way.evictions().check();
+            remembered = store.watch(latest).check();
+        }
         ShardMemory memory = new ShardMemory(way, remembered);
         if (atGate != null) {
             atGate.remembers(memory);
@@ -261,7 +269,10 @@ public final class ShardCopy implements Runnable {
             if (owning != null) {
                 owning.checkRest();
             }
-            full.checkSourceHasKeys();
+            if (!new LossGuard(way).check(remembered, generation)) {
+                full.checkSourceHasKeys();
+            }
+            way.evictions().begin();
             ShardRecord begun = begin(generation);
             store.watch(begun).write();
             memory.write(begun);

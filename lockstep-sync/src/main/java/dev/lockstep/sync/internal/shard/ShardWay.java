@@ -2,12 +2,17 @@ package dev.lockstep.sync.internal.shard;
 
 import dev.lockstep.sync.internal.apply.DoubtStore;
 import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.Evictions;
+import dev.lockstep.sync.internal.outlet.Notes;
 import dev.lockstep.sync.internal.outlet.Outlets;
 import dev.lockstep.sync.internal.outlet.Replicated;
 import dev.lockstep.sync.internal.outlet.Sweep;
 import dev.lockstep.sync.internal.outlet.TargetStore;
+import dev.lockstep.sync.internal.rdb.RdbDamage;
 import dev.lockstep.sync.internal.source.SourceReader;
 import dev.lockstep.sync.internal.spool.Generation;
+import dev.lockstep.sync.internal.trouble.Divergence;
+import dev.lockstep.sync.internal.trouble.Obstacle;
 import dev.lockstep.sync.internal.trouble.Setback;
 import java.util.BitSet;
 import java.util.function.Supplier;
@@ -30,6 +35,7 @@ record ShardWay(
         Outlets outlets,
         TargetStore store,
         Replicated replicated,
+        Evictions evictions,
         Supplier<BitSet> slots,
         CopyProgress progress) {
 
@@ -38,9 +44,21 @@ record ShardWay(
         return new Sweep(outlets, slots.get(), context.selection(), context.patience());
     }
 
+    Notes notes() {
+        return new Notes(store, lane);
+    }
+
     /** Where keys that are in doubt are remembered. */
     DoubtStore doubtStore() {
         return new DoubtStore(store.records(), replicated, context::now, lane);
+    }
+
+    /** Drops a snapshot that cannot be read on, since the next one may lack what was in the way. Returns what to throw. */
+    RuntimeException giveUp(Generation generation, Obstacle why) throws Setback {
+        context.ownership().check();
+        String text = String.valueOf(why.getMessage());
+        source.abandon(generation, text);
+        return why.getCause() instanceof RdbDamage ? new Divergence(text) : why;
     }
 
     /**
@@ -54,6 +72,7 @@ record ShardWay(
         if (generation != null) {
             source.check(generation);
         }
+        evictions.turn(context.now());
         store.turn(context.now());
     }
 }

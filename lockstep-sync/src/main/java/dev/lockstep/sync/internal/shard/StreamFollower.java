@@ -101,6 +101,7 @@ final class StreamFollower {
         DurableFrontier durable =
                 new DurableFrontier(way.replicated(), memory.record().offset(), context.now());
         boolean settled = gate == null;
+        boolean guarded = false;
         Promptness promptness = new Promptness(generation.end(), context::now);
         Promptness mended = new Promptness(generation.end(), context::now, LATE_KEYS);
         while (!owner.isStopped()) {
@@ -129,6 +130,10 @@ final class StreamFollower {
                 if (pace.isLive()) {
                     owner.equal();
                 }
+            }
+            if (pace.isLive() && !guarded) {
+                new LossGuard(way).arm();
+                guarded = true;
             }
             if (durable.turn(copy.frontier(), context.now())) {
                 memory.write(memory.record()

@@ -13,6 +13,16 @@ final class PsyncRefusal {
         return answer.toLowerCase(Locale.ROOT).contains("unknown command");
     }
 
+    /** A server that gives up a snapshot only closes the connection, and writes the reason to its log. */
+    static String brokenSnapshot(NodeAddress node, String why, boolean saveFailed) {
+        return saveFailed
+                ? node + " cannot save a snapshot (rdb_last_bgsave_status:err), and its log says why. Give its folder"
+                        + " (CONFIG GET dir) room and write access, or set repl-diskless-sync to yes there"
+                : "the snapshot of " + node + " broke off: " + why
+                        + ". If that happens again, the server's log says why,"
+                        + " such as no memory for the fork, or client-output-buffer-limit replica";
+    }
+
     /** The server's own words, and what they ask for. */
     static String explain(NodeAddress node, String answer) {
         String kind = answer.split(" ", 2)[0].toUpperCase(Locale.ROOT);

@@ -80,6 +80,7 @@ final class SourceConnection implements Link.Fate, PsyncDecoder.Intake {
     private @Nullable Generation generation;
     private boolean copying;
     private boolean streaming;
+    private boolean saveFailed;
     private @Nullable ReplicationInfo server;
 
     SourceConnection(
@@ -120,7 +121,11 @@ final class SourceConnection implements Link.Fate, PsyncDecoder.Intake {
 
     /** See {@link Greeting} for why it depends on the server. */
     private void capabilities() {
-        link().ask(Words.of("INFO", "server"), reply -> greet(Greeting.of(String.valueOf(Replies.text(reply)))));
+        link().ask(Words.of("INFO"), reply -> {
+            String info = String.valueOf(Replies.text(reply));
+            saveFailed = info.contains("rdb_last_bgsave_status:err");
+            greet(Greeting.of(info));
+        });
     }
 
     private void greet(List<Words> words) {
@@ -325,7 +330,7 @@ final class SourceConnection implements Link.Fate, PsyncDecoder.Intake {
         if (isOver()) {
             return;
         }
-        String text = node + ": " + why;
+        String text = copying ? PsyncRefusal.brokenSnapshot(node, why, saveFailed) : node + ": " + why;
         if (streaming || copying) {
             owner.lost(text);
         } else {

@@ -172,6 +172,11 @@ public final class SourceReader implements AutoCloseable {
         return nodes.of(shard).askOrError(question);
     }
 
+    /** The address of the shard's primary, for people. */
+    public String primary() throws Setback, InterruptedException {
+        return nodes.of(shard).toString();
+    }
+
     /** How many keys the shard has now, in all databases. */
     public long keys() throws Setback, InterruptedException {
         String keyspace = String.valueOf(Replies.text(nodes.of(shard).ask(Words.of("INFO", "keyspace"))));

@@ -54,8 +54,8 @@ final class RdbSamples {
             case STREAM -> stream(out, 1);
             case STREAM_2 -> stream(out, 2);
             case STREAM_3 -> stream(out, 3);
-            case STREAM_4 -> {
-                stream(out, 3);
+            case STREAM_4, STREAM_5 -> {
+                stream(out, type == RdbType.STREAM_4 ? 4 : 5);
                 out.length(100).length(1000);
                 each(out, () -> {
                     element(out);
@@ -137,6 +137,9 @@ final class RdbSamples {
                 }
                 each(out, () -> out.raw(new byte[16]));
             });
+            if (form > 4) {
+                each(out, () -> out.raw(new byte[16]));
+            }
         });
     }
 

@@ -458,7 +458,7 @@ class RdbSplitterTest {
         "REDIS0012, 22, release candidates of Redis 7.4",
         "REDIS0012, 23, release candidates of Redis 7.4",
         "REDIS0012, 6, release candidates of Redis 4.0",
-        "REDIS0013, 27, unknown in snapshots of Redis 8.6",
+        "REDIS0013, 28, unknown in snapshots of Redis 8.6",
         "VALKEY080, 23, keeps for later",
         "VALKEY080, 24, unknown in snapshots of Valkey 9"
     })

@@ -24,12 +24,12 @@ class RestoreStampTest {
 
     @Test
     void aTargetRefusesWhatCameLater() {
-        assertThat(refused(9)).containsExactly(16, 17, 18, 19, 21, 22, 24, 25, 26, 245);
-        assertThat(refused(10)).containsExactly(22, 24, 25, 26);
-        assertThat(refused(11)).containsExactly(22, 24, 25, 26);
-        assertThat(refused(12)).containsExactly(22, 26);
+        assertThat(refused(9)).containsExactly(16, 17, 18, 22, 24, 25, 245);
+        assertThat(refused(10)).containsExactly(22, 24, 25);
+        assertThat(refused(11)).containsExactly(22, 24, 25);
+        assertThat(refused(12)).containsExactly(22);
         assertThat(refused(13)).containsExactly(22);
-        assertThat(refused(80)).containsExactly(24, 25, 26);
+        assertThat(refused(80)).containsExactly(24, 25);
     }
 
     @ParameterizedTest

@@ -70,7 +70,7 @@ class PsyncSourceTest {
                     .containsExactly(
                             "CLIENT SETNAME received",
                             "PING",
-                            "INFO server",
+                            "INFO",
                             "REPLCONF capa eof capa psync2",
                             "INFO replication",
                             "PSYNC ? -1",

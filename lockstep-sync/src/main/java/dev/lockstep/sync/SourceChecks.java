@@ -1,0 +1,63 @@
+package dev.lockstep.sync;
+
+import static dev.lockstep.sync.PreflightChecks.mib;
+
+import dev.lockstep.sync.Preflight.Finding;
+import dev.lockstep.sync.Preflight.Weight;
+import dev.lockstep.sync.internal.server.ServerFacts;
+import java.util.Optional;
+
+/** Finds what a copy would do to a primary of the source, and what it needs from it. Pure functions. */
+final class SourceChecks {
+
+    static final String DISKLESS = "repl-diskless-sync";
+
+    /** The smallest backlog that a server keeps. */
+    private static final long LEAST_BACKLOG = 16 << 10;
+
+    private SourceChecks() {}
+
+    /**
+     * A server without replicas keeps a backlog once a copy is attached, and that counts for its {@code maxmemory}.
+     *
+     * @param ignored whether the user starts all the same
+     */
+    static Optional<Finding> memory(ServerFacts server, boolean ignored) {
+        long limit = server.number("maxmemory");
+        long backlog = server.number("repl_backlog_size");
+        long used = server.number("used_memory")
+                - server.number("mem_not_counted_for_evict")
+                - server.number("mem_replication_backlog");
+        if (limit == 0 || used + backlog <= limit || server.number("connected_slaves") > 0) {
+            return Optional.empty();
+        }
+        String seen = server.address() + " of the source uses " + mib(used) + " of " + mib(limit)
+                + " (maxmemory), and a copy makes it"
+                + " keep a backlog of " + mib(backlog) + " (repl-backlog-size): it would "
+                + (server.mayEvict() ? "evict keys" : "refuse writes");
+        long room = (limit - used) / 2;
+        String advice = (room < LEAST_BACKLOG ? "Raise" : "Lower repl-backlog-size to " + (room >> 10) + "kb, or raise")
+                + " maxmemory to more than " + (((used + backlog) >> 20) + 1) + "mb";
+        boolean keepsItAlready = server.number("repl_backlog_active") == 1;
+        boolean hardlyNoticed = server.mayEvict() && server.number("evicted_keys") > 0 && backlog <= limit / 100;
+        return Optional.of(
+                ignored || keepsItAlready || hardlyNoticed
+                        ? new Finding(Weight.WARNING, seen, advice)
+                        : new Finding(
+                                Weight.FAILS, seen, advice + ". To start all the same, add --ignore-source-memory"));
+    }
+
+    /** A server that is not diskless saves the snapshot before it sends it. One with replicas has the copy read from these. */
+    static Optional<Finding> snapshot(ServerFacts server) {
+        String diskless = server.config().getOrDefault(DISKLESS, "");
+        if (!server.text("rdb_last_bgsave_status").equals("err") || diskless.equals("yes")) {
+            return Optional.empty();
+        }
+        return Optional.of(new Finding(
+                diskless.equals("no") && server.number("connected_slaves") == 0 ? Weight.FAILS : Weight.WARNING,
+                server.address()
+                        + " of the source could not save its last snapshot (rdb_last_bgsave_status:err), and a full copy needs one",
+                "Its log says why. Give its folder (CONFIG GET dir) room and write access and run BGSAVE, or set "
+                        + DISKLESS + " to yes"));
+    }
+}

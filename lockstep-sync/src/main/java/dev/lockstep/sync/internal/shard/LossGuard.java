@@ -1,0 +1,96 @@
+package dev.lockstep.sync.internal.shard;
+
+import dev.lockstep.sync.internal.apply.SnapshotKeys;
+import dev.lockstep.sync.internal.key.KeyHashes;
+import dev.lockstep.sync.internal.outlet.Notes;
+import dev.lockstep.sync.internal.outlet.Notes.Note;
+import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.outlet.Sweep;
+import dev.lockstep.sync.internal.spool.Generation;
+import dev.lockstep.sync.internal.spool.SnapshotFile;
+import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.Setback;
+import java.io.IOException;
+import java.util.Locale;
+import org.jspecify.annotations.Nullable;
+
+/** Keeps a standby from being emptied by a source shard that has come back without its data. Confined to one thread. */
+final class LossGuard {
+    /* Applications write again at once, so such a source is hardly ever empty. What tells is how many of the target's keys its
+     * snapshot has. Within one history the source has deleted them itself, and the target follows as it would in the stream. */
+
+    private final ShardWay way;
+    private final Notes notes;
+
+    LossGuard(ShardWay way) {
+        this.way = way;
+        this.notes = way.notes();
+    }
+
+    /** The copy is live: from now on it holds something to lose. */
+    void arm() throws Setback, InterruptedException {
+        notes.write(Note.LIVE, "");
+        way.context().noteLive(way.lane());
+    }
+
+    /**
+     * Looks at a snapshot before anything of it is applied.
+     *
+     * @param remembered null if the target has no record of the shard
+     * @return whether the user has accepted a loss, however large
+     * @throws Obstacle if the source has lost its data
+     */
+    boolean check(@Nullable ShardRecord remembered, Generation generation)
+            throws IOException, Setback, InterruptedException {
+        String noted = notes.read(Note.LIVE);
+        String history = generation.origin().history();
+        SnapshotFile snapshot = generation.snapshot();
+        // Older releases wrote no note.
+        boolean wasLive = noted != null || (remembered != null && remembered.phase() == ShardRecord.Phase.LIVE);
+        if (!wasLive || snapshot == null) {
+            return false;
+        }
+        if (way.context().acceptsLoss(way.lane())) {
+            return true;
+        }
+        if (remembered != null && remembered.history().equals(history)) {
+            return false;
+        }
+        Sweep.Count keys = count(generation, snapshot);
+        // Once refused, the source does not pass merely because applications have written some keys again.
+        if (2 * keys.lacking() > keys.all() || (history.equals(noted) && keys.lacking() > 0)) {
+            String server = way.reader().primary();
+            notes.write(Note.LIVE, history);
+            way.source()
+                    .abandon(generation, "the source has lost its data"); // it may have them again at the next start
+            throw new Obstacle(String.format(
+                    Locale.ROOT,
+                    "The source %s has lost its data: it came back with a new history, and lacks %,d of the %,d keys that"
+                            + " the target holds of it. Nothing was removed. Restore the source and start again, or move the"
+                            + " application to the target. To remove these keys from the target too, start with --accept-loss",
+                    server,
+                    keys.lacking(),
+                    keys.all()));
+        }
+        return false;
+    }
+
+    private Sweep.Count count(Generation generation, SnapshotFile snapshot)
+            throws IOException, Setback, InterruptedException {
+        KeyHashes present = way.context().noKeys();
+        Sweep.Count sum = new Sweep.Count(0, 0);
+        do {
+            try {
+                new SnapshotKeys(snapshot).forEach(present::add);
+            } catch (IOException e) {
+                way.source().check(generation); // it may have been given up because the source was lost
+                throw e;
+            } catch (Obstacle e) {
+                throw way.giveUp(generation, e);
+            }
+            Sweep.Count part = way.sweep().count(present);
+            sum = new Sweep.Count(part.all(), sum.lacking() + part.lacking());
+        } while (present.nextPart());
+        return sum;
+    }
+}

@@ -1,0 +1,102 @@
+package dev.lockstep.sync;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.contentOf;
+
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalRedis;
+import dev.lockstep.sync.internal.outlet.TargetStore;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+/** A release before this one goes on with what this one has stored, and back again. */
+class RollbackIT {
+
+    private static final Duration BOUND = Duration.ofSeconds(60);
+
+    @TempDir
+    Path spool;
+
+    @Test
+    void theRecordsHaveOnlyFieldsThatReleasedVersionsRead() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            Copies.inStep(Copies.slow(source, target, spool), BOUND).close();
+            assertThat(((List<?>) target.primary().command("HKEYS", TargetStore.RECORDS))
+                            .stream().map(String::valueOf))
+                    .containsExactlyInAnyOrder("1", "selection", "source", "begun", "format");
+        }
+    }
+
+    /** {@code -Dlockstep.older-jar=FILE} names the lockstep.jar of the release. */
+    @ParameterizedTest
+    @ValueSource(booleans = {false, true})
+    @EnabledIfSystemProperty(named = "lockstep.older-jar", matches = ".+")
+    void bothGoOnByTurnsWithoutAFullCopy(boolean sharded) throws InterruptedException, IOException {
+        LocalRedis plan = sharded ? LocalRedis.cluster().replicas(0) : LocalRedis.standalone();
+        try (LocalDeployment source = plan.start();
+                LocalDeployment target = plan.start()) {
+            for (int turn = 0; turn < 5; turn++) {
+                try (Writer writer = new Writer(source)) {
+                    for (int i = 0; i < 1_000; i++) {
+                        writer.send("INCR", "counter:" + i % 100);
+                        writer.send("SET", "key:" + turn + ":" + i, "value", "EX", "9000");
+                    }
+                }
+                if (turn % 2 == 0) {
+                    try (Sync sync = Copies.inStep(Copies.slow(source, target, spool), BOUND)) {
+                        SyncIT.assertEqual(source, target);
+                        Copies.awaitInStep(sync, BOUND);
+                    }
+                } else {
+                    runOlder(source, target);
+                    SyncIT.assertEqual(source, target);
+                }
+            }
+            assertThat(Copies.fullCopies(source.primaries())).matches("(sync_full:1)+");
+        }
+    }
+
+    private void runOlder(LocalDeployment source, LocalDeployment target) throws IOException, InterruptedException {
+        String jar = System.getProperty("lockstep.older-jar");
+        if (jar.contains("471e93b")) {
+            String line = "HDEL '" + TargetStore.RECORDS + "' source begun format";
+            assertThat(Path.of("../docs/sync.md"))
+                    .content(StandardCharsets.UTF_8)
+                    .contains(line);
+            target.primaries().get(0).command(line.replace("'", "").split(" ", -1));
+        }
+        Path log = spool.resolve("log");
+        Process older = new ProcessBuilder(
+                        Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                        "-jar",
+                        jar,
+                        "sync",
+                        "--until-caught-up",
+                        "--spool",
+                        spool.toString(),
+                        "--from",
+                        source.uri() + Copies.SLOW,
+                        "--to",
+                        target.uri() + Copies.SLOW)
+                .redirectErrorStream(true)
+                .redirectOutput(log.toFile())
+                .start();
+        try {
+            assertThat(older.waitFor(BOUND.toSeconds(), TimeUnit.SECONDS) && older.exitValue() == 0)
+                    .as(() -> contentOf(log.toFile()))
+                    .isTrue();
+        } finally {
+            older.destroyForcibly().waitFor();
+        }
+    }
+}

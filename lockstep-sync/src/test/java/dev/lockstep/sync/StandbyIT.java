@@ -1,0 +1,140 @@
+package dev.lockstep.sync;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
+
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalServer;
+import java.nio.file.Path;
+import java.time.Duration;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** A standby keeps its data when its source comes back without. */
+class StandbyIT {
+
+    private static final Duration BOUND = Duration.ofSeconds(60);
+
+    @TempDir
+    Path spool;
+
+    private static void awaitRefusal(Sync sync, String... words) {
+        await().atMost(BOUND)
+                .untilAsserted(() -> assertThatThrownBy(() -> sync.awaitInStep(Duration.ZERO))
+                        .isInstanceOf(SyncException.class)
+                        .hasMessageContainingAll(words)
+                        .hasMessageContaining("--accept-loss"));
+    }
+
+    private static void isRefused(SyncSettings settings, String... words) {
+        try (Sync sync = settings.start()) {
+            awaitRefusal(sync, words);
+        }
+    }
+
+    @Test
+    void nothingIsRemovedUntilTheLossIsAcceptedAndThatHoldsOnce() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            SyncSettings settings = Copies.slow(source, target, spool).existing(Existing.WIPE);
+            Copies.fill(source, "order:", 2_000, 4);
+            try (Sync sync = Copies.inStep(settings, BOUND)) {
+                source.primary().restartEmpty();
+                source.primary().command("SET", "heartbeat", "1");
+                awaitRefusal(sync, ":" + source.primary().port() + " has lost its data", "2,000 of the 2,000 keys");
+            }
+            Copies.fill(source, "order:", 1_500, 1);
+            isRefused(settings.spool(spool.resolve("another")), "500 of the 2,000 keys");
+            assertThat(target.primary().command("GET", "order:1")).isEqualTo("xxxx");
+            assertThat(Copies.count(target, "order:")).isEqualTo(2_000);
+
+            try (Sync sync = Copies.inStep(settings.acceptLoss(true), BOUND)) {
+                SyncIT.assertEqual(source, target);
+                source.primary().restartEmpty();
+                awaitRefusal(sync, "1,501 of the 1,501 keys");
+            }
+            assertThat(Copies.count(target, "order:")).isEqualTo(1_500);
+        }
+    }
+
+    @Tag("long")
+    @ParameterizedTest
+    @CsvSource({"49, true", "50, false"})
+    void halfOfTheChosenKeysAreEnough(int left, boolean refused) throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            SyncSettings settings = Copies.slow(source, target, spool).include("order:*");
+            Copies.fill(source, "order:", 100, 1);
+            Copies.fill(target, "theirs:", 500, 1);
+            Copies.inStep(settings, BOUND).close();
+            source.primary().restartEmpty();
+            Copies.fill(source, "order:", left, 1);
+            Copies.fill(source, "other:", 500, 1);
+            if (refused) {
+                isRefused(settings, "51 of the 100 keys");
+                source.primary().restartEmpty();
+                Copies.fill(source, "order:", 99, 1); // restored from a backup
+            }
+            Copies.inStep(settings, BOUND).close();
+            assertThat(Copies.count(target, "order:")).isEqualTo(refused ? 99 : 50);
+        }
+    }
+
+    @Tag("long")
+    @Test
+    void whatTheSourceDeletesItselfGoesAlsoInAFullCopy() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone()
+                        .config("repl-backlog-size", "16kb")
+                        .start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            SyncSettings settings = Copies.slow(source, target, spool);
+            Copies.fill(source, "order:", 1_000, 1);
+            Copies.inStep(settings, BOUND).close();
+            source.primary().command("FLUSHALL");
+            Copies.fill(source, "large:", 100, 20_000);
+            Copies.inStep(settings, BOUND).close();
+            assertThat(Copies.fullCopies(source.primaries())).isEqualTo("sync_full:2");
+            SyncIT.assertEqual(source, target);
+        }
+    }
+
+    @Tag("long")
+    @Test
+    void oneShardOfAClusterComesBackEmpty() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.cluster().replicas(0).start();
+                LocalDeployment target =
+                        LocalRedis.cluster().shards(2).replicas(0).start();
+                LocalDeployment rebuilt = LocalRedis.standalone().start()) {
+            Copies.fill(source, "order:", 900, 1);
+            LocalServer lost = source.primaries().get(1);
+            try (Sync sync = Copies.inStep(Copies.slow(source, target, spool), BOUND)) {
+                lost.restartEmpty();
+                awaitRefusal(sync, ":" + lost.port() + " has lost its data");
+            }
+            Copies.fill(rebuilt, "new:", 1, 1);
+            assertThatThrownBy(Copies.slow(rebuilt, target, spool)::start).hasMessageContaining("--accept-loss");
+            assertThat(Copies.count(target, "order:")).isEqualTo(900);
+        }
+    }
+
+    @Tag("long")
+    @Test
+    void aPrimaryThatEmptiesItsReplicaDoesNotEmptyTheStandby() throws InterruptedException {
+        try (LocalDeployment source =
+                        LocalRedis.sentinel().downAfter(Duration.ofMinutes(2)).start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            Copies.fill(source, "order:", 100, 1);
+            LocalServer primary = source.primary();
+            try (Sync sync = Copies.inStep(Copies.slow(source, target, spool), BOUND)) {
+                primary.restartEmpty();
+                awaitRefusal(sync, ":" + primary.port() + " has lost its data");
+            }
+            assertThat(Copies.count(target, "order:")).isEqualTo(100);
+        }
+    }
+}
