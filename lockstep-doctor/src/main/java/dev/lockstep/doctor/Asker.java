@@ -167,8 +167,8 @@ final class Asker {
     private CompletableFuture<Server> ask(Place where, Node node, Talk talk) {
         CompletableFuture<String> text = talk.ask(Ask.INFO, "", RedisAsyncCommands::info);
         CompletableFuture<Fields> info = text.thenApply(Fields::ofInfo);
-        CompletableFuture<Equipment> equipment =
-                talk.ask(Ask.USERS, List.of(), RedisAsyncCommands::aclList).thenCombine(text, Equipment::new);
+        CompletableFuture<List<String>> users = talk.ask(Ask.USERS, List.of(), RedisAsyncCommands::aclList);
+        CompletableFuture<Equipment> equipment = users.thenCombine(text, Equipment::new);
         CompletableFuture<Map<String, String>> libraries =
                 info.thenCompose(told -> told.number("number_of_libraries", 0) > 0
                         ? talk.ask(Ask.FUNCTIONS, Map.of(), Asker::libraries)
@@ -197,6 +197,7 @@ final class Asker {
                         info.join(),
                         settings.join(),
                         equipment.join(),
+                        text.join().isEmpty() ? Rights.UNKNOWN : Rights.of(deployment, users.join()),
                         libraries.join(),
                         0,
                         ahead.join(),

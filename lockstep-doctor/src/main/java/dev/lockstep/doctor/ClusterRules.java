@@ -6,11 +6,13 @@ import static dev.lockstep.doctor.Ask.STATE;
 
 import dev.lockstep.doctor.Rule.Notes;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Node;
 import dev.lockstep.topology.SlotRange;
 import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Stream;
 
 /** Whether a Redis Cluster serves all slots, and its nodes agree on whose they are. */
 final class ClusterRules {
@@ -35,13 +37,18 @@ final class ClusterRules {
                 && facts.problem().isEmpty();
     }
 
-    /** The line that settles whose slots are, by any node that answers. */
+    /** The line that settles whose slots are. It waits for a node that hangs, and would give away the slots of a dead one. */
     private static String fix(Facts facts) {
+        boolean allAnswer = facts.topology().shards().stream()
+                .flatMap(shard -> Stream.concat(Stream.ofNullable(shard.primary()), shard.replicas().stream()))
+                .allMatch(Node::reachable);
         return facts.servers()
-                .filter(server -> server.node().reachable())
+                .filter(server -> allAnswer)
                 .findFirst()
-                .map(server -> facts.cli().cluster("fix " + server.address()))
-                .orElse("Start its nodes");
+                .map(server -> "This asks before it gives a slot without an owner to a node:\n"
+                        + facts.cli().cluster("fix " + server.address()))
+                .orElse(
+                        "Start the nodes that do not answer, or have the others forget them (CLUSTER FORGET). Then ask again");
     }
 
     private static void uncovered(Facts facts, Notes notes) {

@@ -19,7 +19,8 @@ final class Cure {
     /** Adds lines that lose or risk data, as comments: pasting a whole report must not make that decision. */
     Cure choice(String cost, String commands) {
         lines.add(cost + ":");
-        commands.lines().forEach(line -> lines.add(line.contains("redis-cli ") ? "# " + line : line));
+        commands.lines()
+                .forEach(line -> lines.add(line.contains("redis-cli ") && !line.startsWith("#") ? "# " + line : line));
         return this;
     }
 

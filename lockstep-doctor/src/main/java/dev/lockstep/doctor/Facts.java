@@ -46,7 +46,7 @@ record Facts(
     /** Those of the shard of one of these servers. */
     Targets targets(Server server) {
         return new Targets(shards.stream()
-                .filter(shard -> shard.all().anyMatch(server::equals))
+                .filter(shard -> shard.name().equals(server.where().shard()))
                 .findFirst()
                 .orElseThrow());
     }
@@ -69,6 +69,22 @@ record Facts(
     boolean isLocal() {
         return servers().map(Server::address).allMatch(NodeAddress::isLoopback)
                 && sentinels.stream().map(Sentinel::address).allMatch(NodeAddress::isLoopback);
+    }
+
+    /** Whether the servers name each other by other addresses than those by which this process reaches them. */
+    boolean isTranslated() {
+        Stream<Fields> named =
+                Stream.concat(servers().map(Server::info), sentinels.stream().map(Sentinel::group));
+        return named.flatMap(Facts::addresses)
+                .anyMatch(address ->
+                        !deployment.addressTranslation().apply(address).equals(address));
+    }
+
+    /** The primary that a replica's INFO or a sentinel's group names. */
+    private static Stream<NodeAddress> addresses(Fields told) {
+        return Stream.of(List.of("master_host", "master_port"), List.of("ip", "port"))
+                .filter(names -> !told.text(names.get(0)).isEmpty() && told.number(names.get(1), 0) > 0)
+                .map(names -> new NodeAddress(told.text(names.get(0)), (int) told.number(names.get(1), 0)));
     }
 
     /** Without the servers that did not answer one of these questions. */

@@ -78,7 +78,7 @@ final class FailoverRules {
                             "It serves that server's data, and they replace all data of " + shard.name()
                                     + " if it takes over",
                             "This replaces its copy of " + info.primary() + ", which then has one replica fewer:\n"
-                                    + Promotion.follow(replica, primary.address()));
+                                    + Promotion.addressed(facts, Promotion.follow(replica, primary.address())));
                 }
             }
         }

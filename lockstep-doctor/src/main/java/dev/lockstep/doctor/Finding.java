@@ -24,6 +24,10 @@ public record Finding(
         String matters,
         String cure) {
 
+    Finding withCure(String other) {
+        return new Finding(code, severity, where, shard, server, seen, matters, other);
+    }
+
     Finding asNote() {
         return new Finding(code, Severity.NOTE, where, shard, server, seen, matters, cure);
     }

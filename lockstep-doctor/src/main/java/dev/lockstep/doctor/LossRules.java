@@ -78,15 +78,18 @@ final class LossRules {
             }
             String seen = "no replica of it is online";
             String matters = "When it dies, nobody takes over, and what its disk does not hold is gone";
-            String cure = facts.deployment().mode() == Deployment.Mode.CLUSTER
-                    ? "Start a node with the same settings, then:\n"
-                            + facts.cli().cluster("add-node NEW_HOST:6379 " + primary.address() + " --cluster-slave")
-                    : "Start a server with the same settings, then:\n"
-                            + facts.cli()
-                                    .at(
-                                            new NodeAddress("NEW_HOST", 6379),
-                                            "REPLICAOF " + primary.address().host() + " "
-                                                    + primary.address().port());
+            String line = facts.deployment().mode() == Deployment.Mode.CLUSTER
+                    ? facts.cli().cluster("add-node NEW_HOST:6379 " + primary.address() + " --cluster-slave")
+                    : facts.cli()
+                            .at(
+                                    new NodeAddress("NEW_HOST", 6379),
+                                    "REPLICAOF " + primary.address().host() + " "
+                                            + primary.address().port());
+            String cure = new Cure()
+                    .choice(
+                            "Start a server with the same settings, and put its address in here. It loses what keys it has",
+                            Promotion.addressed(facts, line))
+                    .toString();
             if (alone) {
                 notes.note(primary.where(), seen, matters, cure);
             } else {

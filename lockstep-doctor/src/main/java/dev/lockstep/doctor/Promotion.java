@@ -11,6 +11,17 @@ final class Promotion {
 
     private Promotion() {}
 
+    /** Lines that tell servers an address are not run as they are where that address is only the doctor's own way there. */
+    static String addressed(Facts facts, String lines) {
+        return !facts.isTranslated()
+                ? lines
+                : new Cure()
+                        .choice(
+                                "The URI translates addresses. After REPLICAOF and PUBLISH, put in those by which the servers reach each other",
+                                lines)
+                        .toString();
+    }
+
     /** Has a server follow another one, which replaces its data. */
     static String follow(Server follower, NodeAddress primary) {
         return follower.keeping(follower.line("REPLICAOF " + RedisCli.quoted(primary.host()) + " " + primary.port()));

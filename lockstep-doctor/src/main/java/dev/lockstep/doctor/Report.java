@@ -37,6 +37,9 @@ public record Report(String deployment, int servers, List<Finding> findings, Lis
             }
         }
         int answered = (int) told.stream().filter(each -> !each.isNothing()).count();
-        return new Report(facts.deployment().toString(), answered, findings, List.copyOf(notChecked));
+        List<Finding> pastable = findings.stream()
+                .map(finding -> finding.withCure(Rights.forAdmin(facts, finding.cure())))
+                .toList();
+        return new Report(facts.deployment().toString(), answered, pastable, List.copyOf(notChecked));
     }
 }

@@ -75,7 +75,7 @@ record Rivals(Facts facts, List<Server> all) {
         all.stream()
                 .filter(other -> !other.equals(winner))
                 .forEach(other -> lines.then(Promotion.follow(other, winner.address())));
-        return lines.toString();
+        return Promotion.addressed(facts, lines.toString());
     }
 
     private static String keys(Server server) {

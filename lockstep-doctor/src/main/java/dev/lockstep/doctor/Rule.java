@@ -19,6 +19,8 @@ import java.util.stream.Stream;
  */
 record Rule(String code, boolean passing, boolean settles, Set<Ask> needs, Look look) {
 
+    private static final Set<String> OF_A_FAILING_COPY = Set.of("replica-down", "replica-behind");
+
     /** Compares the facts with what is safe, and notes what is not. */
     @FunctionalInterface
     interface Look {
@@ -85,7 +87,7 @@ record Rule(String code, boolean passing, boolean settles, Set<Ask> needs, Look 
     }
 
     private static boolean goesOn(Finding earlier, Finding now) {
-        boolean ofReplica = earlier.code().startsWith("replica-") && now.code().startsWith("replica-");
+        boolean ofReplica = OF_A_FAILING_COPY.contains(earlier.code()) && OF_A_FAILING_COPY.contains(now.code());
         return (ofReplica || earlier.code().equals(now.code()))
                 && Objects.equals(now.server(), earlier.server())
                 && now.where().equals(earlier.where());

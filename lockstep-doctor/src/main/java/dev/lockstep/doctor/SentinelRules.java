@@ -31,6 +31,7 @@ final class SentinelRules {
             Rule.now("sentinel-doubts", Set.of(), SentinelRules::doubts),
             Rule.now("dead-sentinels", Set.of(), SentinelRules::deadSentinels),
             Rule.of("sentinel-cannot-vote", Set.of(), SentinelRules::cannotVote),
+            Rule.of("sentinel-file", Set.of(), SentinelRules::file),
             Rule.of("few-sentinels", Set.of(), SentinelRules::fewSentinels),
             Rule.of("sentinel-settings-differ", Set.of(GROUP), SentinelRules::settingsDiffer),
             Rule.of("down-after", Set.of(GROUP), SentinelRules::downAfter),
@@ -159,6 +160,22 @@ final class SentinelRules {
         }
     }
 
+    /** A sentinel tells this only when it writes, and the doctor changes no file. */
+    private static void file(Facts facts, Notes notes) {
+        String lines = facts.sentinels().stream()
+                .filter(sentinel -> sentinel.view().reachable())
+                .map(sentinel -> facts.cli().atSentinel(sentinel.address(), "SENTINEL FLUSHCONFIG"))
+                .collect(Collectors.joining("\n"));
+        if (!lines.isEmpty()) {
+            notes.note(
+                    Place.SENTINELS,
+                    "whether they can write their configuration files is not known",
+                    "One that cannot names an old primary after its restart, or does not start",
+                    "This has each one write its file, over any edits by hand. It answers with an error if it cannot (Redis"
+                            + " 6.2 only logs that):\n" + lines);
+        }
+    }
+
     private static void fewSentinels(Facts facts, Notes notes) {
         int number = facts.sentinels().size();
         if (number > 0 && number < ENOUGH) {
@@ -197,7 +214,7 @@ final class SentinelRules {
                 .mapToLong(sentinel -> sentinel.group().number(name, 0))
                 .sorted()
                 .toArray();
-        long median = values[values.length / 2];
+        long median = values[(values.length - 1) / 2]; // of two, the one that lets a failover begin
         boolean unfit = name.equals(DOWN_AFTER) && (median > LONG_MILLIS || median <= SLOW_TO_CONNECT_MILLIS);
         return Long.toString(unfit ? USUAL_MILLIS : median);
     }

@@ -33,6 +33,7 @@ record Server(
         Fields info,
         Fields settings,
         Equipment equipment,
+        Rights rights,
         Map<String, String> libraries,
         long written,
         long clockAhead,
@@ -46,7 +47,20 @@ record Server(
     /** One that answers nothing. */
     static Server silent(Node node, RedisCli cli, Told nothing) {
         Equipment none = new Equipment(List.of(), "");
-        return new Server(node, cli, nothing, Fields.NONE, Fields.NONE, none, Map.of(), 0, 0, Set.of(), null, false);
+        return new Server(
+                node,
+                cli,
+                nothing,
+                Fields.NONE,
+                Fields.NONE,
+                none,
+                Rights.UNKNOWN,
+                Map.of(),
+                0,
+                0,
+                Set.of(),
+                null,
+                false);
     }
 
     /** The same with what it has written since an earlier answer. */
@@ -57,7 +71,19 @@ record Server(
                 : info.number(offset, 0) - before.info.number(offset, 0);
         long aSecond = (long) (Math.max(0, bytes) * 1e9 / Math.max(1, nanos));
         return new Server(
-                node, cli, told, info, settings, equipment, libraries, aSecond, clockAhead, unknown, slots, shutOut);
+                node,
+                cli,
+                told,
+                info,
+                settings,
+                equipment,
+                rights,
+                libraries,
+                aSecond,
+                clockAhead,
+                unknown,
+                slots,
+                shutOut);
     }
 
     Place where() {

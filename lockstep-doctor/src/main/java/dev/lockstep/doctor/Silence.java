@@ -72,15 +72,29 @@ final class Silence {
         String missed = info == null || info.linkDownSeconds() < 0
                 ? "what it has not replicated"
                 : "what it has not replicated; its link has been down for " + info.linkDownSeconds() + " s";
+        Optional<Sentinel> alone = facts.sentinels().stream()
+                .filter(sentinel -> sentinel.view().reachable()
+                        && Promotion.announce(facts, best.address()).isEmpty())
+                .findFirst();
         return new Cure()
                 .then("If no failover is under way, you must decide. Starting " + primary.where()
                         + " again loses nothing that its disk has. If it keeps nothing there, it comes back empty and empties its"
                         + " replicas")
                 .choice(
-                        "Or make sure that it stays down, and promote " + best.where()
-                                + ", which has come furthest. That loses " + missed,
-                        promote(facts, best, replicas))
+                        "Or make sure that it stays down, and "
+                                + (alone.isPresent()
+                                        ? "have the sentinel choose a replica"
+                                        : "promote " + best.where() + ", which has come furthest")
+                                + ". That loses " + (alone.isPresent() ? "what that one has not replicated" : missed),
+                        alone.map(sentinel -> failOver(facts, sentinel))
+                                .orElseGet(() -> promote(facts, best, replicas)))
                 .toString();
+    }
+
+    /** A sentinel needs no votes for this. */
+    private static String failOver(Facts facts, Sentinel sentinel) {
+        String group = Objects.requireNonNull(facts.deployment().primaryName());
+        return facts.cli().atSentinel(sentinel.address(), "SENTINEL FAILOVER " + RedisCli.quoted(group));
     }
 
     private static String promote(Facts facts, Server best, List<Server> replicas) {
@@ -94,19 +108,12 @@ final class Silence {
                     .count();
             return best.line("CLUSTER FAILOVER " + (answering * 2 > voters.size() ? "FORCE" : "TAKEOVER"));
         }
-        String announced = Promotion.announce(facts, best.address());
-        Optional<Sentinel> alone = facts.sentinels().stream()
-                .filter(sentinel -> announced.isEmpty() && sentinel.view().reachable())
-                .findFirst();
-        if (alone.isPresent()) { // it needs no votes for this
-            String group = Objects.requireNonNull(facts.deployment().primaryName());
-            return facts.cli().atSentinel(alone.get().address(), "SENTINEL FAILOVER " + RedisCli.quoted(group));
-        }
-        Cure lines =
-                new Cure().then(best.keeping(best.line("REPLICAOF NO ONE"))).then(announced);
+        Cure lines = new Cure()
+                .then(best.keeping(best.line("REPLICAOF NO ONE")))
+                .then(Promotion.announce(facts, best.address()));
         replicas.stream()
                 .filter(other -> !other.equals(best))
                 .forEach(other -> lines.then(Promotion.follow(other, best.address())));
-        return lines.toString();
+        return Promotion.addressed(facts, lines.toString());
     }
 }

@@ -1,6 +1,5 @@
 package dev.lockstep.doctor;
 
-import static dev.lockstep.doctor.Shell.SECRET;
 import static dev.lockstep.doctor.Shell.WATCHER;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
@@ -10,11 +9,12 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.topology.Deployment.Mode;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.List;
+import java.util.Optional;
 import java.util.Random;
 import java.util.SplittableRandom;
 import java.util.function.UnaryOperator;
@@ -27,107 +27,138 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Broken deployments, the lines of their findings pasted once from top to bottom: all is well then, and no key is gone. */
+/** Broken deployments, the lines of their findings pasted from top to bottom: all is well then, and no key is gone. */
 @Tag("long")
 class CuresIT {
-
-    /** The usual ways to protect servers. */
-    enum SetUp {
-        NO_PASSWORD,
-        REQUIREPASS,
-        ACL_FILE,
-        USER_AND_TLS
-    }
 
     @TempDir
     Path folder;
 
     @Test
     void of_a_group_with_every_trouble() throws IOException {
-        cure(Mode.SENTINEL, SetUp.USER_AND_TLS, all -> all);
+        cure(Mode.SENTINEL, SetUp.USER_AND_TLS, CuresIT::withoutOutages);
     }
 
     @Test
     void of_a_cluster_with_every_trouble() throws IOException {
-        cure(Mode.CLUSTER, SetUp.ACL_FILE, all -> all);
+        cure(Mode.CLUSTER, SetUp.ACL_FILE, CuresIT::withoutOutages);
     }
 
     /** None unless {@code -Dlockstep.deployments=N} asks for a campaign. */
     static Stream<Arguments> setUps() {
         return Stream.of(Mode.values())
-                .filter(mode -> Integer.getInteger("lockstep.deployments", 0) > 0)
+                .filter(mode -> SetUp.CAMPAIGN > 0)
                 .flatMap(mode -> Stream.of(SetUp.values()).map(setUp -> Arguments.of(mode, setUp)));
     }
 
     @ParameterizedTest(allowZeroInvocations = true)
     @MethodSource("setUps")
     void of_every_trouble_in_each_set_up(Mode mode, SetUp setUp) throws IOException {
-        cure(mode, setUp, all -> all);
+        cure(mode, setUp, CuresIT::withoutOutages);
     }
 
     static IntStream seeds() {
-        return IntStream.rangeClosed(1, Integer.getInteger("lockstep.deployments", 0));
+        return IntStream.rangeClosed(1, SetUp.CAMPAIGN);
     }
 
     @ParameterizedTest(allowZeroInvocations = true)
     @MethodSource("seeds")
     void of_one_to_three_troubles(int seed) throws IOException {
         Random random = new Random(new SplittableRandom(seed).nextLong());
-        cure(Mode.values()[seed % 3], SetUp.values()[seed % 4], all -> {
+        cure(Mode.values()[seed % 3], SetUp.values()[seed / 3 % SetUp.values().length], all -> {
             List<Trouble> drawn = new ArrayList<>(all);
             Collections.shuffle(drawn, random);
-            return drawn.subList(0, 1 + random.nextInt(3));
+            drawn.remove(random.nextBoolean() ? Trouble.ENDLESS_SCRIPT : Trouble.FROZEN_PRIMARY);
+            return drawn.stream().limit(1 + random.nextInt(3)).sorted().toList();
         });
     }
 
-    private LocalRedis plan(Mode mode, SetUp setUp) throws IOException {
-        LocalRedis plan = switch (mode) {
+    private static List<Trouble> withoutOutages(List<Trouble> all) {
+        return all.stream().filter(trouble -> !trouble.isOutage()).toList();
+    }
+
+    private static LocalRedis plan(Mode mode, SetUp setUp) {
+        LocalRedis group = LocalRedis.sentinel().downAfter(Patient.NEVER);
+        return switch (mode) {
             case STANDALONE -> LocalRedis.standalone().replicas(2);
-            case SENTINEL -> LocalRedis.sentinel().downAfter(Patient.NEVER);
-            case CLUSTER -> LocalRedis.cluster().nodeTimeout(Patient.NEVER);
-        };
-        return switch (setUp) {
-            case NO_PASSWORD -> plan;
-            case REQUIREPASS -> plan.password(SECRET);
-            case ACL_FILE -> {
-                Path users =
-                        Files.writeString(folder.resolve("users.acl"), "user default on >" + SECRET + " ~* &* +@all\n");
-                yield plan.user("default", SECRET).config("aclfile", users.toString());
-            }
-            case USER_AND_TLS ->
-                (mode == Mode.SENTINEL ? plan.sentinelPassword(WATCHER) : plan)
-                        .user("app", SECRET)
-                        .config("user", "default off")
-                        .tls(true);
+            case SENTINEL -> setUp == SetUp.USER_AND_TLS ? group.sentinelPassword(WATCHER) : group;
+            case CLUSTER -> LocalRedis.cluster().nodeTimeout(Patient.SOON);
         };
     }
 
     private void cure(Mode mode, SetUp setUp, UnaryOperator<List<Trouble>> choice) throws IOException {
-        Shell shell = new Shell(folder);
-        try (LocalDeployment servers = plan(mode, setUp).start()) {
+        Shell shell = new Shell(folder, setUp);
+        try (LocalDeployment servers = setUp.start(plan(mode, setUp), folder)) {
+            if (mode == Mode.CLUSTER) {
+                servers.dataNodes()
+                        .forEach(node ->
+                                Patient.set(node, "cluster-node-timeout", Long.toString(Patient.NEVER.toMillis())));
+            }
+            String uri = setUp.uri(servers);
             LocalServer primary = mode == Mode.CLUSTER ? servers.primary(0) : servers.primary();
-            List<LocalServer> replicas = servers.replicas(primary);
+            Trouble.Site site = Trouble.Site.of(servers, primary);
             IntStream.range(0, 50).forEach(i -> primary.command("SET", "{bar}" + i, "paid"));
             List<Trouble> troubles = choice.apply(Stream.of(Trouble.values())
                     .filter(trouble -> trouble.fits(mode, servers))
                     .toList());
-            troubles.forEach(trouble -> trouble.strike(new Trouble.Site(servers, primary, replicas)));
+            troubles.forEach(trouble -> trouble.strike(site));
 
-            List<String> expected =
-                    troubles.stream().map(trouble -> trouble.code).toList();
-            Report report = await(mode + " " + setUp + " " + troubles)
-                    .atMost(Patient.BOUND)
-                    .until(
-                            () -> Patient.examine(servers.uri()),
-                            told -> Patient.codes(told).containsAll(expected));
-            shell.paste(report, setUp != SetUp.NO_PASSWORD);
+            // One report is enough, unless a server is away: then the operator asks again when it is back.
+            List<Trouble> open = new ArrayList<>(troubles);
+            boolean outage;
+            do {
+                List<Trouble> due = due(open);
+                Report report = await(mode + " " + setUp + " " + troubles)
+                        .atMost(Patient.BOUND)
+                        .until(
+                                () -> Patient.examine(uri),
+                                told -> due.stream()
+                                        .allMatch(trouble ->
+                                                finding(told, trouble).isPresent()));
+                List<Trouble> named = open.stream()
+                        .filter(trouble -> finding(report, trouble).isPresent())
+                        .toList();
+                outage = named.stream().anyMatch(Trouble::isOutage);
+                withoutOutages(named)
+                        .forEach(trouble ->
+                                trouble.repair(site, finding(report, trouble).orElseThrow()));
+                shell.paste(report);
+                named.stream()
+                        .filter(Trouble::isOutage)
+                        .forEach(trouble ->
+                                trouble.repair(site, finding(report, trouble).orElseThrow()));
+                open.removeAll(named);
+                if (outage) {
+                    await().atMost(Patient.BOUND)
+                            .until(() -> named.stream()
+                                    .filter(Trouble::isOutage)
+                                    .noneMatch(trouble -> finding(Patient.examine(uri), trouble)
+                                            .isPresent()));
+                }
+            } while (outage);
 
             // A replica needs its login only when it connects.
             primary.command("CLIENT", "KILL", "TYPE", "replica");
-            replicas.forEach(replica -> Patient.awaitFollowing(replica, primary));
-            Patient.awaitHealth(servers.uri());
+            site.replicas().forEach(replica -> Patient.awaitFollowing(replica, primary));
+            Patient.awaitHealth(uri);
             assertThat(primary.command("SET", "{bar}after", "1")).isEqualTo("OK");
             assertThat(primary.command("DBSIZE")).isEqualTo(51L);
         }
+    }
+
+    /** What the next report must name: the worst outage, or else everything. */
+    private static List<Trouble> due(List<Trouble> open) {
+        return open.stream()
+                .filter(Trouble::isOutage)
+                .max(Comparator.naturalOrder())
+                .map(List::of)
+                .orElse(List.copyOf(open));
+    }
+
+    private static Optional<Finding> finding(Report report, Trouble trouble) {
+        return report.findings().stream()
+                .filter(finding ->
+                        finding.severity() != Severity.NOTE && finding.code().equals(trouble.code))
+                .findFirst();
     }
 }

@@ -4,15 +4,16 @@ import static dev.lockstep.doctor.Patient.BOUND;
 import static dev.lockstep.doctor.Patient.NEVER;
 import static dev.lockstep.doctor.Patient.awaitFinding;
 import static dev.lockstep.doctor.Patient.awaitFollowing;
+import static dev.lockstep.doctor.Patient.set;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import java.io.IOException;
 import java.net.Socket;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -23,10 +24,18 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.Parameter;
+import org.junit.jupiter.params.ParameterizedClass;
+import org.junit.jupiter.params.provider.MethodSource;
 
 /** Outages in which a wrong line would destroy data: what is pasted loses nothing, and what is offered as a choice works. */
 @Tag("long")
+@ParameterizedClass
+@MethodSource("dev.lockstep.doctor.SetUp#chosen")
 class DecisionsIT {
+
+    @Parameter
+    SetUp setUp;
 
     @TempDir
     Path folder;
@@ -35,11 +44,15 @@ class DecisionsIT {
 
     @BeforeEach
     void open() throws IOException {
-        shell = new Shell(folder);
+        shell = new Shell(folder, setUp);
     }
 
-    private static String chosen(String cure) {
-        return cure.replace("\n# ", "\n");
+    private LocalDeployment start(LocalRedis plan) {
+        return setUp.start(plan, folder);
+    }
+
+    private String cure(LocalDeployment servers, String code) {
+        return awaitFinding(setUp.uri(servers), code).cure();
     }
 
     private static void awaitNamed(LocalDeployment group, LocalServer primary) {
@@ -50,18 +63,21 @@ class DecisionsIT {
                                 .isEqualTo(List.of("127.0.0.1", Integer.toString(primary.port())))));
     }
 
-    private static LocalDeployment pod() {
-        return LocalRedis.sentinel()
-                .replicas(0)
-                .sentinels(1)
-                .quorum(1)
-                .downAfter(NEVER)
-                .start();
+    private LocalDeployment pod() {
+        return start(LocalRedis.sentinel().replicas(0).sentinels(1).quorum(1).downAfter(NEVER));
+    }
+
+    /** Another deployment has another certificate authority, so a replica follows it in clear text. */
+    private void replicateWithTls(LocalServer replica, String on) {
+        if (setUp == SetUp.USER_AND_TLS) {
+            set(replica, "tls-replication", on);
+        }
     }
 
     /** As pods that started at once: each sentinel watches a primary of its own, and the first one's is empty. */
     @Test
     void of_three_primaries_the_one_with_the_data_stays() {
+        assumeFalse(setUp == SetUp.USER_AND_TLS, "each sentinel trusts only the authority of its own pod");
         try (LocalDeployment first = pod();
                 LocalDeployment second = pod();
                 LocalDeployment third = pod()) {
@@ -74,10 +90,8 @@ class DecisionsIT {
                     .map(pod -> "127.0.0.1:" + pod.sentinels().get(0).port())
                     .toList();
 
-            shell.paste(
-                    awaitFinding("redis-sentinel://" + String.join(",", sentinels) + "#mymaster", "wrong-role")
-                            .cure(),
-                    false);
+            String uri = setUp.uri(first).replace(sentinels.get(0), String.join(",", sentinels));
+            shell.paste(awaitFinding(uri, "wrong-role").cure());
 
             pods.forEach(pod -> awaitNamed(pod, holder));
             awaitFollowing(nodes.get(0), holder);
@@ -89,16 +103,16 @@ class DecisionsIT {
     @Test
     void two_primaries_with_data_of_their_own_are_saved_and_left_to_the_operator() throws IOException {
         LocalRedis plan = LocalRedis.sentinel().replicas(1).downAfter(NEVER);
-        try (LocalDeployment group = plan.start()) {
+        try (LocalDeployment group = start(plan)) {
             LocalServer primary = group.primary();
             LocalServer rival = group.replicas().get(0);
-            rival.command("ACL", "SETUSER", "default", "-slaveof"); // or the sentinels would end it
+            rival.command("ACL", "SETUSER", setUp.user(), "-slaveof"); // or the sentinels would end it
             rival.command("REPLICAOF", "NO", "ONE");
             primary.command("SET", "ours", "1");
             rival.command("MSET", "theirs", "1", "more", "2");
 
-            String cure = awaitFinding(group.uri(), "wrong-role").cure();
-            shell.paste(cure, false);
+            String cure = cure(group, "wrong-role");
+            shell.paste(cure);
 
             assertThat(cure).contains("You must decide", "and lose 2 keys of", "and lose 1 key of");
             assertThat(Stream.of(primary, rival).map(server -> server.command("DBSIZE")))
@@ -112,7 +126,7 @@ class DecisionsIT {
                     .filter(each -> each.startsWith("127.0.0.1:" + rival.port()))
                     .findFirst()
                     .orElseThrow();
-            shell.paste(chosen(choice), false);
+            shell.choose(choice);
             awaitNamed(group, rival);
             awaitFollowing(primary, rival);
             assertThat(primary.command("GET", "theirs")).isEqualTo("1");
@@ -121,23 +135,23 @@ class DecisionsIT {
 
     @Test
     void the_last_sentinel_keeps_its_replicas_and_can_promote_one() {
-        try (LocalDeployment group = LocalRedis.sentinel().replicas(1).start()) {
+        try (LocalDeployment group = start(LocalRedis.sentinel().replicas(1))) {
             LocalServer replica = group.replicas().get(0);
             LocalServer last = group.sentinels().get(0);
             group.sentinels().stream().skip(1).forEach(LocalServer::kill);
             group.primary().kill();
-            String uri = group.uri();
+            String uri = setUp.uri(group);
 
             assertThat(awaitFinding(uri, "no-quorum").cure())
                     .contains("Start those")
                     .doesNotContain("RESET", "no more");
             String cure = awaitFinding(uri, "no-primary").cure();
-            shell.paste(cure, false);
+            shell.paste(cure);
             assertThat(replica.command("ROLE")).asString().contains("slave");
             assertThat((List<?>) last.command("SENTINEL", "REPLICAS", "mymaster"))
                     .hasSize(1);
 
-            shell.paste(chosen(cure), false);
+            shell.choose(cure);
             await().atMost(BOUND)
                     .ignoreExceptions()
                     .until(() -> String.valueOf(replica.command("ROLE")).contains("master"));
@@ -147,17 +161,15 @@ class DecisionsIT {
     /** To sentinels a replica with the priority 0 is "no good slave", as one that was cut off for long. */
     @Test
     void a_replica_that_no_sentinel_would_choose_can_be_promoted_by_hand() {
-        try (LocalDeployment group = LocalRedis.sentinel()
-                .config("replica-priority", "0")
-                .downAfter(NEVER)
-                .start()) {
+        try (LocalDeployment group =
+                start(LocalRedis.sentinel().config("replica-priority", "0").downAfter(NEVER))) {
             List<LocalServer> replicas = group.replicas();
             LocalServer primary = group.primary();
             primary.command("SET", "order", "paid");
             replicas.forEach(replica -> awaitFollowing(replica, primary));
             primary.kill();
 
-            shell.paste(chosen(awaitFinding(group.uri(), "no-primary").cure()), false);
+            shell.choose(cure(group, "no-primary"));
 
             LocalServer promoted = replicas.stream()
                     .filter(replica -> String.valueOf(replica.command("ROLE")).contains("master"))
@@ -174,12 +186,12 @@ class DecisionsIT {
         LocalRedis plan = LocalRedis.cluster()
                 .config("cluster-replica-no-failover", "yes")
                 .nodeTimeout(Duration.ofSeconds(5));
-        try (LocalDeployment cluster = plan.start()) {
+        try (LocalDeployment cluster = start(plan)) {
             LocalServer primary = cluster.primary(0);
             LocalServer replica = cluster.replicas(primary).get(0);
             primary.kill();
 
-            shell.paste(chosen(awaitFinding(cluster.uri(), "no-primary").cure()), false);
+            shell.choose(cure(cluster, "no-primary"));
 
             await().atMost(BOUND)
                     .until(() -> String.valueOf(replica.command("ROLE")).contains("master"));
@@ -187,19 +199,13 @@ class DecisionsIT {
     }
 
     @Test
-    void a_script_that_does_not_end() throws IOException {
-        try (LocalDeployment servers = LocalRedis.standalone()
-                        .password(Shell.SECRET)
-                        .config("lua-time-limit", "100")
-                        .start();
-                Socket caller = new Socket("127.0.0.1", servers.primary().port())) {
+    void a_script_that_does_not_end() {
+        try (LocalDeployment servers = start(LocalRedis.standalone())) {
             LocalServer server = servers.primary();
             server.command("SET", "order", "paid");
-            caller.getOutputStream()
-                    .write(("AUTH " + Shell.SECRET + "\r\nEVAL \"while true do end\" 0\r\n")
-                            .getBytes(StandardCharsets.UTF_8));
+            Patient.runEndlessScript(server);
 
-            shell.paste(awaitFinding(servers.uri(), "no-primary").cure(), true);
+            shell.paste(cure(servers, "no-primary"));
 
             await().atMost(BOUND).ignoreExceptions().until(() -> "paid".equals(server.command("GET", "order")));
         }
@@ -207,19 +213,19 @@ class DecisionsIT {
 
     @Test
     void a_server_without_a_free_connection() throws IOException {
+        assumeFalse(setUp == SetUp.USER_AND_TLS, "a full server closes a TLS connection without a word");
         List<Socket> open = new ArrayList<>();
-        try (LocalDeployment servers =
-                LocalRedis.standalone().config("maxclients", "10").start()) {
+        try (LocalDeployment servers = start(LocalRedis.standalone().config("maxclients", "10"))) {
             LocalServer server = servers.primary();
             while (open.size() < 12) {
                 open.add(new Socket(server.host(), server.port()));
             }
-            String cure = awaitFinding(servers.uri(), "no-primary").cure();
+            String cure = cure(servers, "no-primary");
             for (Socket socket : open.subList(0, 4)) {
                 socket.close();
             }
 
-            shell.paste(cure, false);
+            shell.paste(cure);
 
             assertThat(server.command("CONFIG", "GET", "maxclients")).isEqualTo(List.of("maxclients", "20"));
         } finally {
@@ -231,17 +237,16 @@ class DecisionsIT {
 
     @Test
     void a_disk_that_takes_no_snapshot() throws IOException {
-        try (LocalDeployment servers =
-                LocalRedis.standalone().config("save", "3600 1").start()) {
+        try (LocalDeployment servers = start(LocalRedis.standalone().config("save", "3600 1"))) {
             LocalServer server = servers.primary();
-            Path data = Path.of(String.valueOf(((List<?>) server.command("CONFIG", "GET", "dir")).get(1)));
+            Path data = Patient.folderOf(server);
             Path obstacle = Files.createDirectories(data.resolve("dump.rdb"));
             server.command("BGSAVE");
-            String cure = awaitFinding(servers.uri(), "writes-refused").cure();
+            String cure = cure(servers, "writes-refused");
             assertThat(cure).contains(data.toString());
             Files.delete(obstacle);
 
-            shell.paste(cure, false);
+            shell.paste(cure);
 
             await().atMost(BOUND).ignoreExceptions().until(() -> "OK".equals(server.command("SET", "a", "1")));
         }
@@ -249,22 +254,47 @@ class DecisionsIT {
 
     @Test
     void a_replica_of_another_group() {
-        try (LocalDeployment group =
-                        LocalRedis.sentinel().replicas(1).downAfter(NEVER).start();
-                LocalDeployment other = LocalRedis.standalone().start()) {
+        try (LocalDeployment group = start(LocalRedis.sentinel().replicas(1).downAfter(NEVER));
+                LocalDeployment other = setUp == SetUp.USER_AND_TLS
+                        ? LocalRedis.standalone().user("app", Shell.SECRET).start()
+                        : start(LocalRedis.standalone())) {
             LocalServer primary = group.primary();
             LocalServer replica = group.replicas().get(0);
+            replicateWithTls(replica, "no");
             other.primary().command("SET", "theirs", "1");
-            replica.command("ACL", "SETUSER", "default", "-slaveof"); // or the sentinels would call it back
+            replica.command("ACL", "SETUSER", setUp.user(), "-slaveof"); // or the sentinels would call it back
             replica.command(
                     "REPLICAOF", "127.0.0.1", Integer.toString(other.primary().port()));
 
-            Finding finding = awaitFinding(group.uri(), "foreign-replica");
-            shell.paste(finding.cure(), false);
+            Finding finding = awaitFinding(setUp.uri(group), "foreign-replica");
+            replicateWithTls(replica, "yes");
+            shell.paste(finding.cure());
 
             assertThat(finding.seen()).endsWith(":" + other.primary().port());
             awaitFollowing(replica, primary);
             assertThat(other.primary().command("GET", "theirs")).isEqualTo("1");
+        }
+    }
+
+    @Test
+    void no_server_is_told_an_address_that_only_the_doctor_reaches() {
+        try (LocalDeployment group = start(LocalRedis.sentinel().replicas(1).downAfter(NEVER))) {
+            LocalServer rival = group.replicas().get(0);
+            String uri = setUp.uri(group);
+            String translated = uri.replace(
+                    "#",
+                    (uri.contains("?") ? "&" : "?") + "addressTranslation=127.0.0.1:"
+                            + group.primary().port() + "=localhost:"
+                            + group.primary().port() + "#");
+            rival.command("ACL", "SETUSER", setUp.user(), "-slaveof"); // or the sentinels would end it
+            rival.command("REPLICAOF", "NO", "ONE");
+
+            String cure = awaitFinding(translated, "wrong-role").cure();
+
+            assertThat(cure).contains("The URI translates addresses");
+            assertThat(cure.lines().filter(line -> line.contains("redis-cli")))
+                    .isNotEmpty()
+                    .allMatch(line -> line.startsWith("# "));
         }
     }
 }

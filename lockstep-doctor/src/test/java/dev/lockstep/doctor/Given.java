@@ -100,7 +100,19 @@ final class Given {
         Node node = new Node(address, "r", ReplicationInfo.parse(text.toString()), true, null, "redis 7.2.4", true);
         Equipment equipment = new Equipment(List.of(), text.toString());
         return new Server(
-                node, cli, told(node), info, settings, equipment, Map.of(), written, ahead, Set.of(), null, shutOut);
+                node,
+                cli,
+                told(node),
+                info,
+                settings,
+                equipment,
+                Rights.CHANGES,
+                Map.of(),
+                written,
+                ahead,
+                Set.of(),
+                null,
+                shutOut);
     }
 
     private static Told told(Node node) {

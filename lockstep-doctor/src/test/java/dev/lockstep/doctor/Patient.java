@@ -1,11 +1,13 @@
 package dev.lockstep.doctor;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.topology.Deployment;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -17,6 +19,9 @@ final class Patient {
 
     /** Nobody takes over while a test has a group in a bad way. */
     static final Duration NEVER = Duration.ofSeconds(59);
+
+    /** Nodes of a cluster tell each other their news within half of this, and a busy machine does not look dead. */
+    static final Duration SOON = Duration.ofSeconds(8);
 
     private Patient() {}
 
@@ -64,6 +69,21 @@ final class Patient {
 
     static void set(LocalServer server, String name, String value) {
         assertThat(server.command("CONFIG", "SET", name, value)).isEqualTo("OK");
+    }
+
+    static Path folderOf(LocalServer server) {
+        return Path.of(String.valueOf(((List<?>) server.command("CONFIG", "GET", "dir")).get(1)));
+    }
+
+    /** Returns once the server answers BUSY. */
+    static void runEndlessScript(LocalServer server) {
+        set(server, "lua-time-limit", "100");
+        Thread caller = new Thread(() -> catchThrowable(() -> server.command("EVAL", "while true do end", "0")));
+        caller.setDaemon(true);
+        caller.start();
+        await().atMost(BOUND)
+                .until(() -> String.valueOf(catchThrowable(() -> server.command("DBSIZE")))
+                        .contains("BUSY"));
     }
 
     /** Redis 6.2 has no functions, and cannot take away the right to a subcommand. */

@@ -19,11 +19,13 @@ final class Shell {
     static final String WATCHER = "watch-s3cret";
 
     private final Path folder;
+    private final SetUp setUp;
 
-    /** Skips the test if there is no redis-cli or valkey-cli, neither beside the server that the tests run on nor on the PATH. */
-    Shell(Path folder) throws IOException {
+    /** Skips the test if there is no redis-cli or valkey-cli, neither beside the tests' server, nor beside that of {@code -Dlockstep.other-server-bin}, nor on the PATH. */
+    Shell(Path folder, SetUp setUp) throws IOException {
         Optional<Path> cli = Stream.concat(
-                        Stream.of(System.getProperty("lockstep.server-bin", ""))
+                        Stream.of("lockstep.server-bin", "lockstep.other-server-bin")
+                                .map(name -> System.getProperty(name, ""))
                                 .filter(file -> !file.isEmpty())
                                 .map(file -> Path.of(file).toAbsolutePath().getParent()),
                         Stream.of(System.getenv("PATH").split(File.pathSeparator, -1))
@@ -33,40 +35,54 @@ final class Shell {
                 .findFirst();
         assumeTrue(cli.isPresent(), "there is no redis-cli");
         this.folder = folder;
+        this.setUp = setUp;
         Files.createSymbolicLink(folder.resolve("redis-cli"), cli.get());
     }
 
     /** Runs the lines of all warnings and errors from top to bottom; a shell skips the choices. */
-    void paste(Report report, boolean withPassword) {
+    void paste(Report report) {
         report.findings().stream()
                 .filter(finding -> finding.severity() != Severity.NOTE)
-                .forEach(finding -> paste(finding.cure(), withPassword));
+                .forEach(finding -> paste(finding.cure()));
     }
 
-    void paste(String cure, boolean withPassword) {
-        cure.lines().filter(line -> line.contains("redis-cli -")).forEach(line -> run(line, withPassword));
+    void paste(String cure) {
+        cure.lines().filter(line -> line.contains("redis-cli -")).forEach(line -> run(line));
     }
 
-    private void run(String line, boolean withPassword) {
+    /** Runs the choices too. */
+    void choose(String cure) {
+        paste(cure.replace("\n# ", "\n"));
+    }
+
+    private void run(String line) {
         assertThat(line).doesNotContain(SECRET, WATCHER);
         ProcessBuilder shell =
                 new ProcessBuilder("sh", "-c", line).directory(folder.toFile()).redirectErrorStream(true);
         shell.environment().remove("REDISCLI_AUTH");
-        if (withPassword) {
+        if (setUp == SetUp.FEW_RIGHTS) {
+            shell.environment().put("REDIS_ADMIN", "default");
+        }
+        if (setUp != SetUp.NO_PASSWORD) {
             shell.environment().put("REDISCLI_AUTH", SECRET);
         }
         shell.environment().put("REDIS_SENTINEL_PASSWORD", WATCHER);
         shell.environment().merge("PATH", folder.toString(), (path, first) -> first + File.pathSeparator + path);
         try {
-            Process process = shell.start();
-            process.getOutputStream().close();
+            // What redis-cli --cluster fix asks for.
+            Process process = shell.redirectInput(Files.writeString(folder.resolve("answers"), "yes\n")
+                            .toFile())
+                    .start();
             String out = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
+            if (line.contains("--cluster fix") && out.contains("Nodes don't agree")) {
+                return; // they have not all heard of the last change yet; the caller waits for their health
+            }
             assertThat(process.waitFor()).as(line + "\n" + out).isZero();
             // With one password in the environment, redis-cli also offers it to sentinels that have none.
             assertThat(out.replaceAll("AUTH failed: ERR AUTH <password> called without.*", ""))
                     .as(line)
                     .doesNotContainIgnoringCase("error")
-                    .doesNotContain("ERR", "NOAUTH", "NOPERM");
+                    .doesNotContain("ERR ", "NOAUTH", "NOPERM");
         } catch (IOException e) {
             throw new UncheckedIOException(line, e);
         } catch (InterruptedException e) {

@@ -3,14 +3,18 @@ package dev.lockstep.doctor;
 import static dev.lockstep.doctor.Patient.set;
 import static dev.lockstep.topology.Deployment.Mode.CLUSTER;
 import static dev.lockstep.topology.Deployment.Mode.SENTINEL;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.catchThrowable;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.topology.Deployment.Mode;
+import java.io.File;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.function.Consumer;
 
-/** A way to break a deployment that pasted lines must cure, and the code of the finding that names it. */
+/** A way to break a deployment, and the code of the finding that names it. */
 enum Trouble {
     WRONG_MASTERAUTH("passwords-differ", at -> set(at.replica(), "masterauth", "other")),
     USER_ON_PRIMARY_ONLY(
@@ -63,13 +67,55 @@ enum Trouble {
                     .command(
                             "FUNCTION",
                             "LOAD",
-                            "#!lua name=shop\nredis.register_function('f', function() return 'é' end)"));
+                            "#!lua name=shop\nredis.register_function('f', function() return 'é' end)")),
+    SLOT_WITHOUT_OWNER("uncovered-slots", CLUSTER, at -> {
+        at.primary().command("CLUSTER", "DELSLOTS", "8");
+        at.servers().dataNodes().stream()
+                .filter(node -> node != at.primary())
+                .forEach(node -> catchThrowable(() -> node.command("CLUSTER", "DELSLOTS", "8"))); // it may know already
+    }),
+    NO_ROOM_ON_DISK("save-failed", at -> {
+        assertThat(at.snapshot().mkdir()).isTrue(); // no snapshot can be renamed to this
+        at.primary().command("BGSAVE", "SCHEDULE");
+    }),
+    DEAD_REPLICA(
+            "replica-down", List.of(SENTINEL, CLUSTER), at -> at.otherReplica().kill()),
+    DEAD_SENTINEL("sentinel-down", SENTINEL, at -> at.lastSentinel().kill()),
+    ENDLESS_SCRIPT("no-primary", at -> Patient.runEndlessScript(at.primary())),
+    FROZEN_PRIMARY("no-primary", at -> at.primary().pause());
 
-    /** The shard that is broken. */
-    record Site(LocalDeployment servers, LocalServer primary, List<LocalServer> replicas) {
+    /**
+     * The shard that is broken.
+     *
+     * @param otherReplica not the first of {@code replicas}; in a cluster one of another shard
+     * @param folder of the primary's data
+     */
+    record Site(
+            LocalDeployment servers,
+            LocalServer primary,
+            List<LocalServer> replicas,
+            LocalServer otherReplica,
+            Path folder) {
+
+        static Site of(LocalDeployment servers, LocalServer primary) {
+            List<LocalServer> replicas = servers.replicas(primary);
+            LocalServer last = servers.replicas().stream()
+                    .filter(each -> each != replicas.get(0))
+                    .findFirst()
+                    .orElseThrow();
+            return new Site(servers, primary, replicas, last, Patient.folderOf(primary));
+        }
 
         LocalServer replica() {
             return replicas.get(0);
+        }
+
+        LocalServer lastSentinel() {
+            return servers.sentinels().get(2);
+        }
+
+        File snapshot() {
+            return folder.resolve("dump.rdb").toFile();
         }
 
         LocalServer sentinel() {
@@ -98,6 +144,34 @@ enum Trouble {
     boolean fits(Mode mode, LocalDeployment servers) {
         return modes.contains(mode)
                 && !(Patient.isBefore7(servers) && (this == NO_VOTE || this == FUNCTION_ON_ONE_SHARD));
+    }
+
+    /** Whether a server does not answer, and so cannot tell what else is wrong with it. */
+    boolean isOutage() {
+        return compareTo(DEAD_REPLICA) >= 0;
+    }
+
+    /** Does what the finding leaves to the operator, after a check that it says what and where. */
+    void repair(Site at, Finding finding) {
+        switch (this) {
+            case NO_ROOM_ON_DISK -> {
+                assertThat(finding.cure()).contains("Repair that", at.folder().toString());
+                assertThat(at.snapshot().delete()).isTrue();
+            }
+            case DEAD_REPLICA -> restart(at.otherReplica(), finding);
+            case DEAD_SENTINEL -> restart(at.lastSentinel(), finding);
+            case FROZEN_PRIMARY -> {
+                assertThat(finding.seen()).contains(":" + at.primary().port());
+                at.primary().resume();
+            }
+            default -> {}
+        }
+    }
+
+    private static void restart(LocalServer server, Finding finding) {
+        assertThat(finding.where()).endsWith(":" + server.port());
+        assertThat(finding.cure()).contains("Start it");
+        server.restart();
     }
 
     void strike(Site site) {

@@ -4,10 +4,14 @@ import static dev.lockstep.topology.Watched.at;
 import static dev.lockstep.topology.Watched.until;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Tag;
@@ -103,6 +107,26 @@ class SwitchoverAdviceIT {
             List<String> told = new CopyOnWriteArrayList<>();
             SentinelSwitchoverIT.switchTo(servers.uri(), null, told::add);
             assertThat(told).anyMatch(line -> line.contains("min-replicas-to-write is '1', not '0'"));
+        }
+    }
+
+    @Test
+    void a_sentinel_that_cannot_write_its_file_is_named() throws IOException {
+        try (LocalDeployment servers =
+                LocalRedis.sentinel().replicas(1).quickDemotion(true).start()) {
+            assumeFalse(servers.serverVersion().contains(" 6."), "Redis 6.2 only logs it");
+            LocalServer sentinel = servers.sentinels().get(0);
+            Path file = Path.of(String.valueOf(sentinel.command("INFO", "server"))
+                    .replaceFirst("(?s).*config_file:([^\r]*).*", "$1"));
+            Files.delete(file);
+            Files.createDirectory(file); // rights would not stop root
+            List<String> told = new CopyOnWriteArrayList<>();
+            SentinelSwitchoverIT.switchTo(servers.uri(), null, told::add);
+            assertThat(told)
+                    .filteredOn(line -> line.contains("cannot write its configuration file"))
+                    .singleElement()
+                    .asString()
+                    .contains(":" + sentinel.port());
         }
     }
 

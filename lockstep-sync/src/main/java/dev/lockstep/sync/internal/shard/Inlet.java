@@ -182,6 +182,11 @@ public final class Inlet implements SourceListener, AutoCloseable {
     }
 
     @Override
+    public void continued(Generation generation, NodeAddress node) {
+        snapshotTrouble = "";
+    }
+
+    @Override
     public void disconnected(String why) {
         trouble = why;
         if (copying) {

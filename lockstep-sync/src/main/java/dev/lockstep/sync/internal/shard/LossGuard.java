@@ -12,12 +12,15 @@ import dev.lockstep.sync.internal.trouble.Obstacle;
 import dev.lockstep.sync.internal.trouble.Setback;
 import java.io.IOException;
 import java.util.Locale;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Keeps a standby from being emptied by a source shard that has come back without its data. Confined to one thread. */
 final class LossGuard {
     /* Applications write again at once, so such a source is hardly ever empty. What tells is how many of the target's keys its
      * snapshot has. Within one history the source has deleted them itself, and the target follows as it would in the stream. */
+
+    private static final Set<ShardRecord.Phase> AFTER_LIVE = Set.of(ShardRecord.Phase.LIVE, ShardRecord.Phase.BEHIND);
 
     private final ShardWay way;
     private final Notes notes;
@@ -46,7 +49,7 @@ final class LossGuard {
         String history = generation.origin().history();
         SnapshotFile snapshot = generation.snapshot();
         // Older releases wrote no note.
-        boolean wasLive = noted != null || (remembered != null && remembered.phase() == ShardRecord.Phase.LIVE);
+        boolean wasLive = noted != null || (remembered != null && AFTER_LIVE.contains(remembered.phase()));
         if (!wasLive || snapshot == null) {
             return false;
         }

@@ -1,0 +1,64 @@
+package dev.lockstep.doctor;
+
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.RedisCli;
+import java.util.List;
+import java.util.Objects;
+import java.util.Set;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** What the doctor's user may do at a data node. A user that only looks cannot run the lines of a cure. */
+enum Rights {
+    CHANGES,
+    LOOKS,
+    UNKNOWN;
+
+    private static final Set<String> WITH_CONFIG_SET =
+            Set.of("@all", "@admin", "@dangerous", "@slow", "config", "config|set");
+
+    /** @param aclList empty if the server has refused it, as it does to a user without rights to administer */
+    static Rights of(Deployment deployment, List<String> aclList) {
+        boolean changes = false;
+        for (String line : aclList) {
+            if (line.startsWith("user " + user(deployment) + " ")) {
+                for (String rule : line.split(" ", -1)) {
+                    if (rule.matches("[+-].+") && WITH_CONFIG_SET.contains(rule.substring(1))) {
+                        changes = rule.startsWith("+"); // the last rule counts
+                    }
+                }
+            }
+        }
+        return changes ? CHANGES : LOOKS;
+    }
+
+    private static String user(Deployment deployment) {
+        return Objects.requireNonNullElse(deployment.username(), "default");
+    }
+
+    /** The same cure, with lines that another user can run unless the doctor's own is known to do. */
+    static String forAdmin(Facts facts, String cure) {
+        Deployment deployment = facts.deployment();
+        boolean needed = facts.servers().anyMatch(server -> server.rights() == LOOKS)
+                || (deployment.username() != null && facts.servers().allMatch(server -> server.rights() == UNKNOWN));
+        if (!needed) {
+            return cure;
+        }
+        RedisCli cli = facts.cli();
+        String user = user(deployment);
+        String own = deployment.username() == null ? "" : " --user " + RedisCli.quoted(user);
+        String admin = " --user \"${REDIS_ADMIN:-" + (RedisCli.quoted(user).equals(user) ? user : "default") + "}\""
+                + cli.nodeOptions().substring(own.length());
+        // The lines for logins come from the topology as text, so all lines are changed here in one way.
+        String lines = cure.replaceAll(
+                "(redis-cli (?:--cluster fix \\S+|--cluster add-node \\S+ \\S+ --cluster-slave|-h \\S+ -p \\d+))"
+                        + Pattern.quote(cli.nodeOptions())
+                        + "(?!.*(?: SENTINEL |__sentinel__))",
+                "$1" + Matcher.quoteReplacement(admin));
+        return lines.equals(cure)
+                ? cure
+                : "If the user " + user
+                        + " may not change servers, set REDIS_ADMIN to one that may, and REDISCLI_AUTH to its"
+                        + " password.\n" + lines;
+    }
+}
