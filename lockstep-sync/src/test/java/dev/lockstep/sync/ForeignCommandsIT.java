@@ -1,5 +1,6 @@
 package dev.lockstep.sync;
 
+import static org.awaitility.Awaitility.await;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -114,9 +115,9 @@ class ForeignCommandsIT {
                 try (Writer writer = new Writer(source)) {
                     for (int i = 0; !done.get(); i++) {
                         writer.send("INCRBY", "key:" + i % 1_000, "3");
-                        if (i % 200 == 199) {
+                        if (i % 10 == 9) {
                             writer.flush();
-                            Thread.sleep(100); // any faster, and a copy on a busy machine falls behind for good
+                            Thread.sleep(25); // any faster, and a copy on a busy machine falls behind for good
                         }
                     }
                     writer.flush();
@@ -127,10 +128,10 @@ class ForeignCommandsIT {
             load.start();
             try (Sync sync = copy(between, target).start()) {
                 Copies.awaitInStep(sync, BOUND);
+                await().atMost(BOUND).until(() -> (Long) source.primary().command("DBSIZE") > 400);
                 Copies.awaitInStep(sync, BOUND);
                 done.set(true);
                 load.join();
-                assertThat((Long) source.primary().command("DBSIZE")).isGreaterThan(100);
                 SyncIT.assertEqual(source, target);
             } finally {
                 done.set(true);
