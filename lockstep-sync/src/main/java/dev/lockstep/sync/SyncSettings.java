@@ -249,6 +249,7 @@ public final class SyncSettings {
     /** @param clock monotonic nanoseconds */
     CopyContext.Asked asked(LongSupplier clock) {
         return new CopyContext.Asked(
+                source.seeds() + " " + source.primaryName(),
                 selection(),
                 new Throttle(
                         new RateLimit(manner.keysPerSecond(), clock), new RateLimit(manner.bytesPerSecond(), clock)),

@@ -8,6 +8,8 @@ import dev.lockstep.sync.internal.key.Slots;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.CopyMemory;
 import dev.lockstep.sync.internal.outlet.KeyWalk;
+import dev.lockstep.sync.internal.outlet.Notes;
+import dev.lockstep.sync.internal.outlet.Notes.Note;
 import dev.lockstep.sync.internal.outlet.Outlet;
 import dev.lockstep.sync.internal.outlet.Outlets;
 import dev.lockstep.sync.internal.outlet.Replicated;
@@ -74,11 +76,19 @@ final class TargetPreparation {
                 store.write(context.selection(), source.identity());
                 return remembered;
             }
-            if (isAnother && !settings.acceptsLoss() && store.knowsOfLoss()) {
+            Notes notes = new Notes(store);
+            if (isAnother && !settings.acceptsLoss() && notes.read(Note.LOST) != null) {
                 throw new SyncException(
                         "The copy in the target was stopped because its source had lost its data, and this"
                                 + " source is another one. Nothing was removed: the target may hold the last copy. To make it equal"
                                 + " to this source all the same, start with --accept-loss");
+            }
+            if (isAnother && !settings.acceptsLoss() && context.source().equals(notes.read(Note.SOURCE))) {
+                // Other servers under the same name, as in a cluster that was made anew: each shard checks for a loss.
+                checkSame(remembered.selection());
+                store.forgetAll();
+                store.write(context.selection(), source.identity());
+                return TargetStore.memory(store.records());
             }
             switch (settings.existing()) {
                 case REPLACE -> announce(outlets);

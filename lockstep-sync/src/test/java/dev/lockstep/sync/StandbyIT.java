@@ -9,6 +9,8 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -79,27 +81,59 @@ class StandbyIT {
                 isRefused(settings, "51 of the 100 keys");
                 source.primary().restartEmpty();
                 Copies.fill(source, "order:", 99, 1); // restored from a backup
+                isRefused(settings, " 1 of the 100 keys");
             }
-            Copies.inStep(settings, BOUND).close();
+            Copies.inStep(settings.acceptLoss(refused), BOUND).close();
             assertThat(Copies.count(target, "order:")).isEqualTo(refused ? 99 : 50);
         }
     }
 
     @Tag("long")
     @Test
-    void whatTheSourceDeletesItselfGoesAlsoInAFullCopy() throws InterruptedException {
-        try (LocalDeployment source = LocalRedis.standalone()
-                        .config("repl-backlog-size", "16kb")
-                        .start();
+    void whatTheSourceDeletesItselfGoesAlsoInAFullCopyOfANewHistory() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone().start()) {
             SyncSettings settings = Copies.slow(source, target, spool);
             Copies.fill(source, "order:", 1_000, 1);
             Copies.inStep(settings, BOUND).close();
             source.primary().command("FLUSHALL");
-            Copies.fill(source, "large:", 100, 20_000);
+            String history = history(source);
+            source.primary().command("CONFIG", "SET", "repl-backlog-ttl", "1");
+            await().atMost(BOUND).until(() -> !history(source).equals(history));
+            Copies.fill(source, "session:", 100, 1);
             Copies.inStep(settings, BOUND).close();
             assertThat(Copies.fullCopies(source.primaries())).isEqualTo("sync_full:2");
             SyncIT.assertEqual(source, target);
+        }
+    }
+
+    private static String history(LocalDeployment of) {
+        return String.valueOf(of.primary().command("INFO", "replication"))
+                .replaceFirst("(?s).*master_replid:(\\w+).*", "$1");
+    }
+
+    @Tag("long")
+    @Test
+    void aClusterIsMadeAnewUnderTheSameAddressWhileTheCopyIsStopped() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.cluster().shards(1).replicas(0).start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            SyncSettings settings = Copies.slow(source, target, spool).existing(Existing.WIPE);
+            LocalServer node = source.primaries().get(0);
+            Copies.fill(source, "order:", 100, 1);
+            Copies.inStep(settings, BOUND).close();
+            node.restartEmpty();
+            node.command("CLUSTER", "RESET", "HARD");
+            node.command(Stream.concat(
+                            Stream.of("CLUSTER", "ADDSLOTS"),
+                            IntStream.range(0, 16_384).mapToObj(Integer::toString))
+                    .toArray(String[]::new));
+            await().atMost(BOUND).ignoreExceptions().until(() -> node.command("SET", "heartbeat", "1") != null);
+
+            isRefused(settings, "100 of the 100 keys");
+            assertThat(Copies.count(target, "order:")).isEqualTo(100);
+            Copies.inStep(settings.acceptLoss(true), BOUND).close();
+            assertThat(Copies.count(target, "order:")).isZero();
+            assertThat(target.primary().command("GET", "heartbeat")).isEqualTo("1");
         }
     }
 

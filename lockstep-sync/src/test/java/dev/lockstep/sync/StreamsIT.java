@@ -133,6 +133,29 @@ class StreamsIT {
         }
     }
 
+    @Test
+    void whatOnlyTheSourceHasHidesNothingThatOnlyTheTargetHas() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            for (LocalDeployment each : List.of(source, target)) {
+                run(
+                        each,
+                        "XADD s 1-1 f v",
+                        "XADD s 1-2 f v",
+                        "XGROUP CREATE s g 0",
+                        "XREADGROUP GROUP g c STREAMS s >");
+            }
+            run(
+                    source,
+                    "XGROUP CREATECONSUMER s g a",
+                    "XGROUP CREATECONSUMER s g b",
+                    "XCLAIM s g c 0 1-1 RETRYCOUNT 9");
+            run(target, "XGROUP CREATECONSUMER s g foreign", "XCLAIM s g c 0 1-2 RETRYCOUNT 2");
+            assertThat(verify(source, target).toString())
+                    .contains("1 consumer is only in the target", "2 entries differ");
+        }
+    }
+
     private static LocalDeployment newer() {
         return LocalRedis.standalone()
                 .serverBin(Path.of(System.getProperty(NEWER)))

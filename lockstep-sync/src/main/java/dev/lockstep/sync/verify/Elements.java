@@ -9,6 +9,6 @@ interface Elements {
     /** An element whose name is the hash {@code (nameHigh, nameLow)}; a position is {@code (0, position)}. */
     void add(Part part, long nameHigh, long nameLow, long bodyHigh, long bodyLow);
 
-    /** A pending entry of a stream was delivered so often. */
+    /** The pending entry that was added last was delivered so often. */
     default void delivered(long times) {}
 }

@@ -42,7 +42,9 @@ record KeyState(String type, Expiry expiry, Tally content, long readAt, boolean 
                 kinds.add(part.kind);
             }
         }
-        kinds.removeAll(notReplicated(source.content, target.content));
+        if (!kinds.isEmpty()) {
+            kinds.removeAll(notReplicated(source.content, target.content));
+        }
         return kinds;
     }
 
@@ -52,10 +54,13 @@ record KeyState(String type, Expiry expiry, Tally content, long readAt, boolean 
         if (!source.sameAs(target, Part.COUNTED)) {
             kinds.add(Difference.Kind.READ_COUNT); // replicas of a 7.0 server forget it
         }
-        if (source.count(Part.CONSUMER) > target.count(Part.CONSUMER)) {
-            kinds.add(Difference.Kind.CONSUMER); // it has read nothing, or else what is pending differs too
+        if (source.readers().hasEachConsumerOf(target.readers())) {
+            kinds.add(
+                    Difference.Kind
+                            .CONSUMER); // one that only the source has holds nothing, or else what is pending differs
+            // too
         }
-        if (source.sameAs(target, Part.OWNER) && source.deliveries() > target.deliveries()) {
+        if (source.sameAs(target, Part.OWNER) && source.readers().hasEachDeliveryOf(target.readers())) {
             kinds.add(Difference.Kind.PENDING); // a consumer has read its own pending entries again
         }
         return kinds;

@@ -2,6 +2,7 @@ package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.internal.key.SipHash;
 import java.util.Arrays;
+import org.jspecify.annotations.Nullable;
 
 /** The digest of what a key holds: per part, how many elements it has and the sum of their hashes. Not thread-safe. */
 final class Tally implements Elements {
@@ -15,7 +16,8 @@ final class Tally implements Elements {
 
     private final SipHash hash;
     private final long[] sums = new long[WORDS * PARTS];
-    private long deliveries;
+    private @Nullable StreamReaders readers;
+    private long latestName;
 
     Tally(SipHash hash) {
         this.hash = hash;
@@ -35,16 +37,23 @@ final class Tally implements Elements {
         sums[at + 1] += hash.high() + (Long.compareUnsigned(low, sums[at]) < 0 ? 1 : 0);
         sums[at] = low;
         sums[at + 2]++;
+        latestName = nameLow;
+        if (part == Part.CONSUMER) {
+            readers().consumer(nameLow);
+        }
     }
 
     @Override
     public void delivered(long times) {
-        deliveries += times;
+        readers().delivered(latestName, times);
     }
 
-    /** How often the pending entries of a stream were delivered, all together. */
-    long deliveries() {
-        return deliveries;
+    /** Made on demand, since few keys are streams. */
+    StreamReaders readers() {
+        if (readers == null) {
+            readers = new StreamReaders();
+        }
+        return readers;
     }
 
     /** How many elements a part has. */

@@ -44,6 +44,7 @@ public final class CopyContext {
     /**
      * What is wanted.
      *
+     * @param source as the user has named it, without secrets
      * @param selection what is copied
      * @param throttle how fast at the most
      * @param replacesByNothing whether a source without a key may have the target's keys removed
@@ -51,6 +52,7 @@ public final class CopyContext {
      * @param leftOut told, for people, what cannot be copied
      */
     public record Asked(
+            String source,
             Selection selection,
             Throttle throttle,
             boolean replacesByNothing,
@@ -132,6 +134,10 @@ public final class CopyContext {
     /** No key, of those that are met on the way. */
     public KeyHashes noneMet() {
         return new KeyHashes(facts.hashKey());
+    }
+
+    public String source() {
+        return asked.source();
     }
 
     public Selection selection() {

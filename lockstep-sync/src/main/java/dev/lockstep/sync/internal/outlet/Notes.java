@@ -5,7 +5,7 @@ import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.trouble.Setback;
 import org.jspecify.annotations.Nullable;
 
-/** Keeps facts about one source shard in the target, where older releases do not look. Confined to one thread. */
+/** Keeps facts about a copy in the target, where older releases do not look. Confined to one thread. */
 public final class Notes {
     /* Every release reads the hash of a slot only by the names of its fields, and removes it at a cut-over. */
 
@@ -13,15 +13,31 @@ public final class Notes {
 
     /** What is noted. */
     public enum Note {
-        /** The copy has been live. Its text is empty, or the history in which the source was found to have lost its data. */
-        LIVE,
-        /** How many keys each server of the target had evicted when the full copy began. */
-        EVICTED
+        /** Of a shard: it has been live, when its primary had this run id. */
+        LIVE(true),
+        /** Of a shard: how many keys each server of the target had evicted when its full copy began. */
+        EVICTED(true),
+        /** How the user had named the source when a shard was live. */
+        SOURCE(false),
+        /** The server of the source that has lost its data, until the user accepts that. */
+        LOST(false);
+
+        private final boolean ofShard;
+
+        Note(boolean ofShard) {
+            this.ofShard = ofShard;
+        }
     }
 
     private final Replies records;
     private final int lane;
 
+    /** Those of the whole copy. */
+    public Notes(TargetStore store) {
+        this(store, 0);
+    }
+
+    /** Those of the whole copy, and of one source shard. */
     public Notes(TargetStore store, int lane) {
         this.records = store.records();
         this.lane = lane;
@@ -35,7 +51,11 @@ public final class Notes {
         records.ask(Words.of("HSET", KEY, field(note), text));
     }
 
+    public void remove(Note note) throws Setback, InterruptedException {
+        records.ask(Words.of("HDEL", KEY, field(note)));
+    }
+
     private String field(Note note) {
-        return TargetStore.field(lane) + ":" + note;
+        return note.ofShard ? TargetStore.field(lane) + ":" + note : note.name();
     }
 }

@@ -67,18 +67,6 @@ public final class TargetStore {
         records.ask(Words.of("DEL", RECORDS, Notes.KEY));
     }
 
-    /** Whether the copy was stopped because a source shard had lost its data, and has not been live since. */
-    public boolean knowsOfLoss() throws Setback, InterruptedException {
-        List<Reply> words = Replies.elements(records.ask(Words.of("HGETALL", Notes.KEY)));
-        for (int i = 0; i + 1 < words.size(); i += 2) {
-            if (String.valueOf(Replies.text(words.get(i))).endsWith(":" + Notes.Note.LIVE)
-                    && !"".equals(Replies.text(words.get(i + 1)))) {
-                return true;
-            }
-        }
-        return false;
-    }
-
     /** Forgets a source shard. */
     public void forget(int lane) throws Setback, InterruptedException {
         records.ask(Words.of("HDEL", RECORDS, Integer.toString(lane)));

@@ -12,6 +12,7 @@ import dev.lockstep.sync.internal.trouble.Obstacle;
 import dev.lockstep.sync.internal.trouble.Setback;
 import java.io.IOException;
 import java.util.Locale;
+import java.util.Objects;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -32,7 +33,14 @@ final class LossGuard {
 
     /** The copy is live: from now on it holds something to lose. */
     void arm() throws Setback, InterruptedException {
-        notes.write(Note.LIVE, "");
+        String process = "";
+        try {
+            process = Objects.requireNonNullElse(way.reader().runId(), "");
+        } catch (Setback | Obstacle away) {
+            // The stream comes from a replica. Without the id, the next new history is counted in any case.
+        }
+        notes.write(Note.LIVE, process);
+        notes.write(Note.SOURCE, way.context().source());
         way.context().noteLive(way.lane());
     }
 
@@ -45,37 +53,44 @@ final class LossGuard {
      */
     boolean check(@Nullable ShardRecord remembered, Generation generation)
             throws IOException, Setback, InterruptedException {
-        String noted = notes.read(Note.LIVE);
-        String history = generation.origin().history();
         SnapshotFile snapshot = generation.snapshot();
+        String process = notes.read(Note.LIVE);
+        String lost = notes.read(Note.LOST);
         // Older releases wrote no note.
-        boolean wasLive = noted != null || (remembered != null && AFTER_LIVE.contains(remembered.phase()));
-        if (!wasLive || snapshot == null) {
+        boolean wasLive = process != null || (remembered != null && AFTER_LIVE.contains(remembered.phase()));
+        if (snapshot == null || (!wasLive && lost == null)) {
             return false;
         }
         if (way.context().acceptsLoss(way.lane())) {
+            notes.remove(Note.LOST);
             return true;
         }
-        if (remembered != null && remembered.history().equals(history)) {
+        // A server that was not restarted also begins a new history, once it has had no replica for repl-backlog-ttl.
+        if (lost == null
+                && ((remembered != null
+                                && remembered
+                                        .history()
+                                        .equals(generation.origin().history()))
+                        || (process != null && process.equals(way.reader().runId())))) {
             return false;
         }
         Sweep.Count keys = count(generation, snapshot);
-        // Once refused, the source does not pass merely because applications have written some keys again.
-        if (2 * keys.lacking() > keys.all() || (history.equals(noted) && keys.lacking() > 0)) {
-            String server = way.reader().primary();
-            notes.write(Note.LIVE, history);
-            way.source()
-                    .abandon(generation, "the source has lost its data"); // it may have them again at the next start
-            throw new Obstacle(String.format(
-                    Locale.ROOT,
-                    "The source %s has lost its data: it came back with a new history, and lacks %,d of the %,d keys that"
-                            + " the target holds of it. Nothing was removed. Restore the source and start again, or move the"
-                            + " application to the target. To remove these keys from the target too, start with --accept-loss",
-                    server,
-                    keys.lacking(),
-                    keys.all()));
+        // Once refused, a source does not pass because applications have written keys again: their old values are lost,
+        // too.
+        if (lost == null && 2 * keys.lacking() <= keys.all()) {
+            return false;
         }
-        return false;
+        String server = lost == null ? way.reader().primary() : lost;
+        notes.write(Note.LOST, server);
+        way.source().abandon(generation, "the source has lost its data"); // it may have them again at the next start
+        throw new Obstacle(String.format(
+                Locale.ROOT,
+                "The source %s has lost its data: it came back with a new history. A copy would remove %,d of the %,d keys"
+                        + " that the target holds of the shard, so nothing was changed. Move the application to the target. Or,"
+                        + " once the source has what you want to keep, make the target equal to it: start with --accept-loss",
+                server,
+                keys.lacking(),
+                keys.all()));
     }
 
     private Sweep.Count count(Generation generation, SnapshotFile snapshot)

@@ -105,6 +105,10 @@ final class StreamFollower {
         Promptness promptness = new Promptness(generation.end(), context::now);
         Promptness mended = new Promptness(generation.end(), context::now, LATE_KEYS);
         while (!owner.isStopped()) {
+            if (pace.isLive() && !guarded) {
+                new LossGuard(way).arm(); // before anybody is told that it is live
+                guarded = true;
+            }
             way.progress().phase(memory.phase());
             copy.turn(pace.isPatient());
             way.check(generation);
@@ -130,10 +134,6 @@ final class StreamFollower {
                 if (pace.isLive()) {
                     owner.equal();
                 }
-            }
-            if (pace.isLive() && !guarded) {
-                new LossGuard(way).arm();
-                guarded = true;
             }
             if (durable.turn(copy.frontier(), context.now())) {
                 memory.write(memory.record()

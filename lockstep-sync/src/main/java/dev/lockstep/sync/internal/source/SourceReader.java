@@ -29,6 +29,7 @@ public final class SourceReader implements AutoCloseable {
 
     private static final long MOST_BYTES = 64L << 20;
     private static final long TOGETHER_BYTES = 32L << 20;
+    private static final Pattern RUN_ID = Pattern.compile("run_id:(\\w+)");
     private static final Pattern KEYS = Pattern.compile(":keys=(\\d+)");
 
     /**
@@ -175,6 +176,12 @@ public final class SourceReader implements AutoCloseable {
     /** The address of the shard's primary, for people. */
     public String primary() throws Setback, InterruptedException {
         return nodes.of(shard).toString();
+    }
+
+    /** The id of the primary's process, which is new at each start; null if the server does not tell it. */
+    public @Nullable String runId() throws Setback, InterruptedException {
+        Matcher id = RUN_ID.matcher(String.valueOf(Replies.text(ask(Words.of("INFO", "server")))));
+        return id.find() ? id.group(1) : null;
     }
 
     /** How many keys the shard has now, in all databases. */
