@@ -19,7 +19,7 @@ public final class Notes {
         EVICTED(true),
         /** How the user had named the source when a shard was live. */
         SOURCE(false),
-        /** The server of the source that has lost its data, until the user accepts that. */
+        /** The number and the server of a shard that has lost its data, until the user accepts that or the shard is live. */
         LOST(false);
 
         private final boolean ofShard;

@@ -41,6 +41,10 @@ final class LossGuard {
         }
         notes.write(Note.LIVE, process);
         notes.write(Note.SOURCE, way.context().source());
+        String lost = notes.read(Note.LOST);
+        if (lost != null && lost.startsWith(way.lane() + " ")) {
+            notes.remove(Note.LOST); // a server with the old history has taken over
+        }
         way.context().noteLive(way.lane());
     }
 
@@ -65,32 +69,35 @@ final class LossGuard {
             notes.remove(Note.LOST);
             return true;
         }
-        // A server that was not restarted also begins a new history, once it has had no replica for repl-backlog-ttl.
-        if (lost == null
-                && ((remembered != null
-                                && remembered
-                                        .history()
-                                        .equals(generation.origin().history()))
-                        || (process != null && process.equals(way.reader().runId())))) {
+        if (lost == null && goesOn(remembered, generation, process)) {
             return false;
         }
         Sweep.Count keys = count(generation, snapshot);
-        // Once refused, a source does not pass because applications have written keys again: their old values are lost,
-        // too.
+        // Keys that applications write again do not end a refusal: the old values are still lost.
         if (lost == null && 2 * keys.lacking() <= keys.all()) {
             return false;
         }
-        String server = lost == null ? way.reader().primary() : lost;
-        notes.write(Note.LOST, server);
+        if (lost == null) {
+            lost = way.lane() + " " + way.reader().primary();
+            notes.write(Note.LOST, lost);
+        }
         way.source().abandon(generation, "the source has lost its data"); // it may have them again at the next start
         throw new Obstacle(String.format(
                 Locale.ROOT,
                 "The source %s has lost its data: it came back with a new history. A copy would remove %,d of the %,d keys"
                         + " that the target holds of the shard, so nothing was changed. Move the application to the target. Or,"
                         + " once the source has what you want to keep, make the target equal to it: start with --accept-loss",
-                server,
+                lost.substring(lost.indexOf(' ') + 1),
                 keys.lacking(),
                 keys.all()));
+    }
+
+    /** Whether the source is as it was. A running server begins a new history too, after repl-backlog-ttl without a replica. */
+    private boolean goesOn(@Nullable ShardRecord remembered, Generation generation, @Nullable String process)
+            throws Setback, InterruptedException {
+        String history = generation.origin().history();
+        return (remembered != null && remembered.history().equals(history))
+                || (process != null && process.equals(way.reader().runId()));
     }
 
     private Sweep.Count count(Generation generation, SnapshotFile snapshot)
