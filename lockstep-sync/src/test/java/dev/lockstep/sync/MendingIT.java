@@ -11,7 +11,9 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.LongSupplier;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -193,6 +195,7 @@ class MendingIT {
                 Writer writer = new Writer(source);
                 Writer there = new Writer(target)) {
             AtomicBoolean over = new AtomicBoolean();
+            AtomicReference<LongSupplier> lagMillis = new AtomicReference<>(() -> 0);
             Thread writing = new Thread(() -> {
                 for (int i = 0; !over.get(); i++) {
                     writer.send("INCR", "counter:" + i % 7);
@@ -204,13 +207,17 @@ class MendingIT {
                     writer.send("SREM", "set:" + i % 2, "member " + i * 7L % 100);
                     if (i % 3 == 0) {
                         writer.flush();
-                        LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(50));
+                        do { // commands over several slots are slow, and a busy machine would fall behind for good
+                            LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(50));
+                        } while (lagMillis.get().getAsLong() > 200 && !over.get());
                     }
                 }
                 writer.flush();
             });
             writing.start();
-            try (Sync sync = start(source, target)) {
+            try (Sync sync = Copies.slow(source, target, spool).start()) {
+                lagMillis.set(() -> sync.progress().lanes().get(0).lagMillis());
+                Copies.awaitInStep(sync, BOUND);
                 for (int i = 0; i < 20; i++) {
                     lose(there, "list:" + i % 5, "counter:" + i % 7, "set:" + i % 2);
                     LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(50));

@@ -59,7 +59,7 @@ class ResumeIT {
                 server.kill();
                 server.restartEmpty();
                 server.command("MSET", "key:0", "" + round, "new", "1");
-                copy(settings(source, target, "spool"));
+                copy(settings(source, target, "spool").acceptLoss(true));
                 assertThat(target.primary().command("MGET", "key:0", "key:1", "new"))
                         .isEqualTo(Arrays.asList("" + round, null, "1"));
             }
