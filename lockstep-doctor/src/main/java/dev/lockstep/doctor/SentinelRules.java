@@ -16,7 +16,7 @@ import java.util.stream.Collectors;
 /** Whether the sentinels agree, and can agree on a failover. */
 final class SentinelRules {
 
-    private static final String DOWN_AFTER = "down-after-milliseconds";
+    static final String DOWN_AFTER = "down-after-milliseconds";
     private static final int ENOUGH = 3;
     /** Until a sentinel connects to a new primary. */
     private static final long SLOW_TO_CONNECT_MILLIS = 1_000;

@@ -91,10 +91,18 @@ final class Silence {
                 .toString();
     }
 
-    /** A sentinel needs no votes for this. */
+    /**
+     * A sentinel needs no votes for this. It passes over replicas whose link has been down for ten times down-after-milliseconds,
+     * and Valkey 9 counts the primary's outage too. So that setting is a day while the sentinel chooses.
+     */
     private static String failOver(Facts facts, Sentinel sentinel) {
         String group = Objects.requireNonNull(facts.deployment().primaryName());
-        return facts.cli().atSentinel(sentinel.address(), "SENTINEL FAILOVER " + RedisCli.quoted(group));
+        String failOver = facts.cli().atSentinel(sentinel.address(), "SENTINEL FAILOVER " + RedisCli.quoted(group));
+        String usual = sentinel.group().text(SentinelRules.DOWN_AFTER);
+        return usual.isEmpty()
+                ? failOver
+                : sentinel.set(SentinelRules.DOWN_AFTER, "86400000") + "; sleep 1; " + failOver + "; sleep 3; "
+                        + sentinel.set(SentinelRules.DOWN_AFTER, usual);
     }
 
     private static String promote(Facts facts, Server best, List<Server> replicas) {

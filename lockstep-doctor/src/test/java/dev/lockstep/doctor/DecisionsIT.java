@@ -150,6 +150,11 @@ class DecisionsIT {
             assertThat(replica.command("ROLE")).asString().contains("slave");
             assertThat((List<?>) last.command("SENTINEL", "REPLICAS", "mymaster"))
                     .hasSize(1);
+            await("the operator comes after ten times down-after-milliseconds")
+                    .atMost(BOUND)
+                    .until(() -> Fields.ofInfo(String.valueOf(replica.command("INFO")))
+                                    .number("master_link_down_since_seconds", 0)
+                            > 16);
 
             shell.choose(cure);
             await().atMost(BOUND)

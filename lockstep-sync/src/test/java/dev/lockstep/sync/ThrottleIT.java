@@ -61,12 +61,12 @@ class ThrottleIT {
     /** The walk that puts true times of expiry in place has several pages, and the source goes on writing. */
     @Tag("long")
     @ParameterizedTest
-    @CsvSource({"300, 0", "0, 25000"})
+    @CsvSource({"500, 0", "0, 50000"})
     void aSlowCopyBecomesLive(int keysPerSecond, int bytesPerSecond) throws InterruptedException {
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone().start();
                 Writer writer = new Writer(source)) {
-            for (int i = 0; i < 3_000; i++) {
+            for (int i = 0; i < 4_000; i++) {
                 writer.send("SET", "key:" + i, "v", "EX", "9000");
             }
             writer.flush();
@@ -74,7 +74,7 @@ class ThrottleIT {
                     .keysPerSecond(keysPerSecond)
                     .bytesPerSecond(bytesPerSecond)
                     .start()) {
-                await().atMost(BOUND).until(() -> {
+                await().pollInterval(Duration.ofMillis(5)).atMost(BOUND).until(() -> {
                     source.primary().command("INCR", "counter");
                     return sync.progress().lanes().get(0).phase() == SyncProgress.Phase.LIVE;
                 });
