@@ -197,7 +197,7 @@ class PrecautionsIT {
             LocalServer spare = cluster.replicas(primary).get(0);
             String id = String.valueOf(spare.command("CLUSTER", "MYID"));
             spare.command("CLUSTER", "RESET", "HARD");
-            // Newer servers tell each other whom they have forgotten.
+            // Newer servers pass CLUSTER FORGET on, so a node may already have dropped this id.
             cluster.dataNodes().forEach(node -> catchThrowable(() -> node.command("CLUSTER", "FORGET", id)));
             primary.command("SET", "{bar}", "paid");
             shell.choose(cure(cluster, "no-replica").replace("NEW_HOST:6379", spare.host() + ":" + spare.port()));

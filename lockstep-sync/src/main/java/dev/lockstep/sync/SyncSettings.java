@@ -249,7 +249,7 @@ public final class SyncSettings {
     /** @param clock monotonic nanoseconds */
     CopyContext.Asked asked(LongSupplier clock) {
         return new CopyContext.Asked(
-                source.seeds() + " " + source.primaryName(),
+                nameOf(source),
                 selection(),
                 new Throttle(
                         new RateLimit(manner.keysPerSecond(), clock), new RateLimit(manner.bytesPerSecond(), clock)),
@@ -277,9 +277,12 @@ public final class SyncSettings {
     /** Where this copy keeps what has arrived: another copy with the same folder has a place of its own. */
     Path folder() {
         CRC32C names = new CRC32C();
-        names.update((source.seeds() + " " + source.primaryName() + " " + target.seeds() + " " + target.primaryName())
-                .getBytes(StandardCharsets.UTF_8));
+        names.update((nameOf(source) + " " + nameOf(target)).getBytes(StandardCharsets.UTF_8));
         return spool.resolve(Long.toHexString(names.getValue()));
+    }
+
+    private static String nameOf(Deployment deployment) {
+        return deployment.seeds() + " " + deployment.primaryName();
     }
 
     @Override

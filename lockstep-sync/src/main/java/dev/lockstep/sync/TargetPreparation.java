@@ -84,7 +84,7 @@ final class TargetPreparation {
                                 + " to this source all the same, start with --accept-loss");
             }
             if (isAnother && !settings.acceptsLoss() && context.source().equals(notes.read(Note.SOURCE))) {
-                // Other servers under the same name, as in a cluster that was made anew: each shard checks for a loss.
+                // The same URI leads to new servers, as after a cluster was rebuilt. LossGuard checks each shard.
                 checkSame(remembered.selection());
                 store.forgetAll();
                 store.write(context.selection(), source.identity());

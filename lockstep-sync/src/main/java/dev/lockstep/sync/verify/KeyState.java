@@ -55,10 +55,8 @@ record KeyState(String type, Expiry expiry, Tally content, long readAt, boolean 
             kinds.add(Difference.Kind.READ_COUNT); // replicas of a 7.0 server forget it
         }
         if (source.readers().hasEachConsumerOf(target.readers())) {
-            kinds.add(
-                    Difference.Kind
-                            .CONSUMER); // one that only the source has holds nothing, or else what is pending differs
-            // too
+            // If a missing consumer has pending entries, PENDING reports them.
+            kinds.add(Difference.Kind.CONSUMER);
         }
         if (source.sameAs(target, Part.OWNER) && source.readers().hasEachDeliveryOf(target.readers())) {
             kinds.add(Difference.Kind.PENDING); // a consumer has read its own pending entries again

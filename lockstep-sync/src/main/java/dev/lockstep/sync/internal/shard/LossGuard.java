@@ -74,10 +74,10 @@ final class LossGuard {
         }
         Sweep.Count keys = count(generation, snapshot);
         // Keys that applications write again do not end a refusal: the old values are still lost.
-        if (lost == null && 2 * keys.lacking() <= keys.all()) {
-            return false;
-        }
         if (lost == null) {
+            if (2 * keys.lacking() <= keys.all()) {
+                return false;
+            }
             lost = way.lane() + " " + way.reader().primary();
             notes.write(Note.LOST, lost);
         }

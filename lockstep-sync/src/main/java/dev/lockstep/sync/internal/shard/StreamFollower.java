@@ -106,7 +106,7 @@ final class StreamFollower {
         Promptness mended = new Promptness(generation.end(), context::now, LATE_KEYS);
         while (!owner.isStopped()) {
             if (pace.isLive() && !guarded) {
-                new LossGuard(way).arm(); // before anybody is told that it is live
+                new LossGuard(way).arm(); // before the progress shows the caller that the copy is live
                 guarded = true;
             }
             way.progress().phase(memory.phase());
