@@ -30,19 +30,31 @@ final class Copier implements AutoCloseable {
      */
     record Ending(boolean begun, String why) {}
 
+    /** What the supervisor does when a copier ends because its source has lost its data. */
+    enum Loss {
+        /** Reports it like any other ending. */
+        UNEXPECTED,
+        /** Starts the same copier again, which must refuse again. */
+        EXPECTED,
+        /** Starts the next copier with the option that accepts the loss. */
+        ACCEPTED
+    }
+
     private final List<String> program;
     private final Supplier<List<String>> input;
     private final Consumer<Ending> endings;
     private @Nullable Process process;
     private boolean wanted;
     private int ended;
+    private Loss loss = Loss.UNEXPECTED;
+    private int refusals;
     private volatile CopierState state = CopierState.NONE;
     private volatile Consumer<CopierState> told = now -> {};
 
     /**
      * @param program with which Java is started
      * @param input what the next one is given to read
-     * @param endings told of every one that ends by itself
+     * @param endings told of every one that ends by itself, except at an expected loss
      */
     Copier(List<String> program, Supplier<List<String>> input, Consumer<Ending> endings) {
         this.program = program;
@@ -67,6 +79,15 @@ final class Copier implements AutoCloseable {
         told = listener;
     }
 
+    synchronized void loss(Loss next) {
+        loss = next;
+    }
+
+    /** How many copiers have ended at an expected loss. */
+    synchronized int refusals() {
+        return refusals;
+    }
+
     /** Starts one, unless one runs. */
     synchronized void start() {
         wanted = true;
@@ -77,7 +98,7 @@ final class Copier implements AutoCloseable {
             Process next = new ProcessBuilder(program).redirectErrorStream(true).start();
             process = next;
             Writer writer = new OutputStreamWriter(next.getOutputStream(), StandardCharsets.UTF_8);
-            writer.write(String.join("\n", input.get()) + "\n");
+            writer.write(String.join("\n", input.get()) + "\n" + (loss == Loss.ACCEPTED) + "\n");
             writer.flush(); // and left open: it ends with this
             Thread reading = new Thread(() -> read(next), "drill-copier");
             reading.setDaemon(true);
@@ -117,7 +138,11 @@ final class Copier implements AutoCloseable {
         process = null;
         state = CopierState.NONE;
         int code = one.onExit().join().exitValue();
-        endings.accept(new Ending(code != Copying.CANNOT_BEGIN, last + " (exit code " + code + ")"));
+        if (loss != Loss.UNEXPECTED && last.contains("--accept-loss")) {
+            refusals++;
+        } else {
+            endings.accept(new Ending(code != Copying.CANNOT_BEGIN, last + " (exit code " + code + ")"));
+        }
         if (wanted && ++ended < MOST_ENDINGS) {
             Thread again = new Thread(this::startAgain, "drill-copier");
             again.setDaemon(true);

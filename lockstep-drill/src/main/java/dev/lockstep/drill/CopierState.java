@@ -58,11 +58,6 @@ record CopierState(
                         .collect(Collectors.joining("; ")));
     }
 
-    /** Whether it waits for a shard of the source to have a key, and says so. */
-    boolean waitsForKeys() {
-        return trouble.contains("the source holds no key");
-    }
-
     /** As a line, by which a copier tells. */
     String line() {
         return MARK + phase + "\t" + part + "\t" + keys + "\t" + lagBytes + "\t" + lagMillis + "\t" + inStep + "\t"

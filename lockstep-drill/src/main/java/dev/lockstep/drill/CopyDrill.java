@@ -226,8 +226,7 @@ public final class CopyDrill {
 
         private void awaitLive() throws InterruptedException {
             patience.await(
-                    () -> copier.state().phase() == SyncProgress.Phase.LIVE
-                            && !copier.state().waitsForKeys(),
+                    () -> copier.state().phase() == SyncProgress.Phase.LIVE,
                     LIVE_BOUND,
                     "the copy is live; it is " + copier.state());
         }

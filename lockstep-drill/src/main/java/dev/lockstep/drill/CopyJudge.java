@@ -84,12 +84,12 @@ final class CopyJudge {
      *
      * @param keys how many the target had
      * @param lost which of them it did not keep
-     * @param told whether the copy said that it waits for the source to have a key
+     * @param told whether the copier ended because of the loss, and again after a restart
      */
     static CopyResult.Judged kept(long keys, Map<String, String> lost, boolean told) {
         List<String> evidence = new ArrayList<>();
         if (!told) {
-            evidence.add("the copy did not say that the source holds no key");
+            evidence.add("the copy did not say that the source has lost its data");
         }
         evidence.addAll(some(lost));
         return new CopyResult.Judged(

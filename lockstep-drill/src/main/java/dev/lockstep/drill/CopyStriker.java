@@ -108,7 +108,10 @@ final class CopyStriker {
             case KILL_TARGET -> kill(target, strike);
             case LOSE_SOURCE -> lose(strike);
             case LOSE_TARGET -> rewind(target, strike.pick());
-            case REWIND_SOURCE -> rewind(source.side(), strike.pick());
+            case REWIND_SOURCE -> {
+                copier.loss(Copier.Loss.ACCEPTED); // a small shard may lose more than half of its keys
+                yield rewind(source.side(), strike.pick());
+            }
             case EMPTY_SOURCE -> empty(strike);
             case EXCHANGE_SOURCE -> exchange(strike);
             case FREEZE_SOURCE -> freeze(source.side(), strike);

@@ -15,8 +15,8 @@ import java.util.Objects;
 import java.util.function.UnaryOperator;
 
 /**
- * A program that copies until it is killed: its input says from where, to where, and in which folder, each on a line; it
- * tells on its output how far it is, and ends with its input.
+ * A program that copies until it is killed. Its input has a line each for the source, the target, the spool's folder, and whether
+ * it accepts a loss. It prints its progress, and ends when its input does.
  */
 final class Copying {
 
@@ -36,11 +36,13 @@ final class Copying {
         Deployment source = Deployment.parse(Objects.requireNonNull(input.readLine()));
         Deployment target = Deployment.parse(Objects.requireNonNull(input.readLine()));
         Path spool = Path.of(Objects.requireNonNull(input.readLine()));
+        boolean acceptsLoss = Boolean.parseBoolean(input.readLine());
         Thread parent = new Thread(() -> endWith(input), "drill-parent");
         parent.setDaemon(true);
         parent.start();
         boolean begun = false;
-        try (Sync sync = manner.apply(Sync.from(source).to(target).spool(spool)).start()) {
+        try (Sync sync = manner.apply(Sync.from(source).to(target).spool(spool).acceptLoss(acceptsLoss))
+                .start()) {
             begun = true;
             sync.await(
                     TELLS_EVERY,
@@ -52,7 +54,7 @@ final class Copying {
         }
     }
 
-    /** Whoever started this has ended if nobody holds the other end any more. */
+    /** The input ends when the parent process does. */
     private static void endWith(BufferedReader input) {
         try {
             while (input.readLine() != null) {

@@ -18,7 +18,7 @@ public final class DatabaseReport {
                     + " evidence below. UNKNOWN: nothing of that was seen, but not enough else either, or the cache may have"
                     + " kept its promise by refusing. \"never older\" promises that a read sees every commit that had ended"
                     + " before it began; \"soon equal\" that it does once the writer has told the cache, but for a moment after a"
-                    + " failover that has lost it, and nothing if he dies before. The controls promise nothing: they are judged as \"never older\" is, for comparison.";
+                    + " failover that has lost it, and nothing if the writer dies before. The controls promise nothing: they are judged as \"never older\" is, for comparison.";
 
     private static final String REPEAT =
             "The seed decides the schedule of faults, and what each thread does one after the other. Servers and threads keep"

@@ -11,8 +11,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /**
- * A primary of the source that comes back without any data: until the source has a key again, a copy takes nothing from the
- * target, and says so. Nobody writes meanwhile, or else the source would not stay empty.
+ * A primary of the source that comes back without any data. The copier must remove nothing from the target and end with an error,
+ * also after a restart, until the loss is accepted. The writer rests meanwhile, so that the target's contents are known.
  */
 final class EmptySource {
 
@@ -47,7 +47,7 @@ final class EmptySource {
     }
 
     /**
-     * Does it, looks at the target, gives the source its first keys once more, and lets the writes go on.
+     * Does it, looks at the target, gives the source its first keys once more, accepts the loss, and lets the writes go on.
      *
      * @throws IllegalStateException if the target did not hold everything before
      */
@@ -57,16 +57,19 @@ final class EmptySource {
         try {
             Map<String, Held> before = CopyContents.of(source.side());
             patience.await(() -> lost(before).isEmpty(), BOUND, "the target holds what the source does");
+            copier.loss(Copier.Loss.EXPECTED);
+            int refusals = copier.refusals();
             primary.restartEmpty();
             if (strike.killsToo()) {
                 killing.run();
             }
-            patience.sees(() -> isNoticed(primary) || !lost(before).isEmpty(), BOUND);
-            boolean noticed = patience.sees(() -> isNoticed(primary), MOMENT);
+            patience.sees(() -> isNoticed(primary, refusals) || !lost(before).isEmpty(), BOUND);
+            boolean noticed = patience.sees(() -> isNoticed(primary, refusals), MOMENT);
             TimeUnit.MILLISECONDS.sleep(strike.lasting().toMillis());
             findings.add(CopyJudge.kept(before.size(), lost(before), noticed));
             source.fill(); // or else the faults to come would find little to strike at
         } finally {
+            copier.loss(Copier.Loss.ACCEPTED);
             writer.goOn();
         }
     }
@@ -76,9 +79,9 @@ final class EmptySource {
         return CopyJudge.lost(before, now, wallClock.getAsLong());
     }
 
-    /** Whether the copy says it; or a replica that still had the data has become the primary, as may happen on a busy machine. */
-    private boolean isNoticed(LocalServer primary) {
-        return copier.state().waitsForKeys()
+    /** Whether two copiers in a row have refused; or a replica that still had the data has become the primary, as may happen on a busy machine. */
+    private boolean isNoticed(LocalServer primary, int refusalsBefore) {
+        return copier.refusals() >= refusalsBefore + 2
                 || (source.side().isReplaced(primary) && copier.state().inStep());
     }
 }

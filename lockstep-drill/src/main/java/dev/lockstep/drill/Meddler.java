@@ -47,7 +47,7 @@ final class Meddler implements AutoCloseable {
         thread.start();
     }
 
-    /** Returns when he deletes no more. */
+    /** Returns when the deleting has stopped. */
     void stop() throws InterruptedException {
         stopped = true;
         thread.join();

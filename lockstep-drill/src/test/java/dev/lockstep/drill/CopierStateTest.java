@@ -34,7 +34,7 @@ class CopierStateTest {
     }
 
     @Test
-    void tellsWhatHindersEachShardAndThusThatOneHasNoKey() {
+    void tellsWhatHindersEachShard() {
         CopierState state = CopierState.of(new SyncProgress(
                 Duration.ofSeconds(1),
                 List.of(
@@ -42,8 +42,6 @@ class CopierStateTest {
                         lane(Phase.LIVE, 10, 10, "the source holds no key, but the target does"),
                         lane(Phase.LIVE, 10, 10, "slow"))));
         assertThat(state.trouble()).isEqualTo("slow; the source holds no key, but the target does");
-        assertThat(state.waitsForKeys()).isTrue();
-        assertThat(CopierState.NONE.waitsForKeys()).isFalse();
     }
 
     @Test

@@ -12,7 +12,6 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import org.junit.jupiter.api.Disabled;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -89,11 +88,10 @@ class CopyControlIT {
         private Emptying() {}
 
         public static void main(String... none) throws IOException, InterruptedException {
-            Copying.copy(settings -> settings.existing(Existing.REPLACE));
+            Copying.copy(settings -> settings.existing(Existing.REPLACE).acceptLoss(true));
         }
     }
 
-    @Disabled("The fault empty-source expects a copy that waits, but sync ends when its source has lost its data")
     @Test
     void aCopyThatTakesAwayWhatItsEmptySourceLacksIsFoundThoughBothAreEqualAtTheEnd() throws InterruptedException {
         CopyResult result = new CopyDrill(brief(CopyFault.EMPTY_SOURCE), Emptying.class, target -> {}).run();
@@ -107,6 +105,14 @@ class CopyControlIT {
                     assertThat(finding.judge()).isEqualTo("keys that an empty source took from the target");
                     assertThat(finding.found()).isGreaterThan(900);
                 });
+    }
+
+    @Test
+    void aCopyThatEndsAtTheLossAndGoesOnOnceItIsAcceptedIsValid() throws InterruptedException {
+        CopyResult result = new CopyDrill(brief(CopyFault.EMPTY_SOURCE)).run();
+
+        assertThat(result.struck()).hasSize(1);
+        assertThat(result.verdict().kind()).as(result.text()).isEqualTo(Verdict.Kind.VALID);
     }
 
     @Test

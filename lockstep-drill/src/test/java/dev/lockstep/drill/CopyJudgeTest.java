@@ -76,7 +76,7 @@ class CopyJudgeTest {
         assertThat(CopyJudge.kept(3, Map.of(), true).found()).isZero();
         CopyResult.Judged silent = CopyJudge.kept(3, Map.of(), false);
         assertThat(silent.found()).isEqualTo(1);
-        assertThat(silent.evidence()).containsExactly("the copy did not say that the source holds no key");
+        assertThat(silent.evidence()).containsExactly("the copy did not say that the source has lost its data");
         CopyResult.Judged emptied = CopyJudge.kept(3, CopyJudge.lost(SOURCE, Map.of(), 999), true);
         assertThat(emptied.found()).isEqualTo(3);
         assertThat(emptied.evidence()).contains("counter:1 is gone from the target");
