@@ -20,11 +20,8 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.Parameter;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -32,28 +29,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 @Tag("long")
 @ParameterizedClass
 @MethodSource("dev.lockstep.doctor.SetUp#chosen")
-class DecisionsIT {
-
-    @Parameter
-    SetUp setUp;
-
-    @TempDir
-    Path folder;
-
-    private Shell shell;
-
-    @BeforeEach
-    void open() throws IOException {
-        shell = new Shell(folder, setUp);
-    }
-
-    private LocalDeployment start(LocalRedis plan) {
-        return setUp.start(plan, folder);
-    }
-
-    private String cure(LocalDeployment servers, String code) {
-        return awaitFinding(setUp.uri(servers), code).cure();
-    }
+class DecisionsIT extends InEachSetUp {
 
     private static void awaitNamed(LocalDeployment group, LocalServer primary) {
         await().atMost(BOUND)

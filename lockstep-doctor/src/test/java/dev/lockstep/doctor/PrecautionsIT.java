@@ -2,7 +2,6 @@ package dev.lockstep.doctor;
 
 import static dev.lockstep.doctor.Patient.BOUND;
 import static dev.lockstep.doctor.Patient.NEVER;
-import static dev.lockstep.doctor.Patient.awaitFinding;
 import static dev.lockstep.doctor.Patient.awaitFollowing;
 import static dev.lockstep.doctor.Patient.set;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -15,18 +14,14 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import java.io.IOException;
 import java.net.Socket;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
-import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.io.TempDir;
-import org.junit.jupiter.params.Parameter;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.MethodSource;
 
@@ -34,32 +29,11 @@ import org.junit.jupiter.params.provider.MethodSource;
 @Tag("long")
 @ParameterizedClass(allowZeroInvocations = true)
 @MethodSource("setUps")
-class PrecautionsIT {
-
-    @Parameter
-    SetUp setUp;
-
-    @TempDir
-    Path folder;
-
-    private Shell shell;
+class PrecautionsIT extends InEachSetUp {
 
     /** Only in a campaign. */
     static Stream<SetUp> setUps() {
         return SetUp.chosen().filter(any -> SetUp.CAMPAIGN > 0);
-    }
-
-    @BeforeEach
-    void open() throws IOException {
-        shell = new Shell(folder, setUp);
-    }
-
-    private LocalDeployment start(LocalRedis plan) {
-        return setUp.start(plan, folder);
-    }
-
-    private String cure(LocalDeployment servers, String code) {
-        return awaitFinding(setUp.uri(servers), code).cure();
     }
 
     private void awaitGone(LocalDeployment servers, String code) {

@@ -10,6 +10,7 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Optional;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 
 /** An operator's shell, into which the lines of findings are pasted. */
@@ -17,6 +18,10 @@ final class Shell {
 
     static final String SECRET = "data-s3cret";
     static final String WATCHER = "watch-s3cret";
+
+    /** redis-cli offers the one password of the environment to sentinels that have none, and a fix reports what it finds. */
+    private static final Pattern HARMLESS = Pattern.compile(
+            "AUTH failed: ERR AUTH <password> called without.*|\\[ERR] (Nodes don't agree|Not all 16384 slots).*");
 
     private final Path folder;
     private final SetUp setUp;
@@ -74,15 +79,16 @@ final class Shell {
                             .toFile())
                     .start();
             String out = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
-            if (line.contains("--cluster fix") && out.contains("Nodes don't agree")) {
-                return; // they have not all heard of the last change yet; the caller waits for their health
+            int status = process.waitFor();
+            // Nodes that have not heard of the last change yet make a fix end with 1; the caller waits for their
+            // health.
+            if (!line.contains("--cluster fix") || !out.contains("Nodes don't agree")) {
+                assertThat(status).as(line + "\n" + out).isZero();
             }
-            assertThat(process.waitFor()).as(line + "\n" + out).isZero();
-            // With one password in the environment, redis-cli also offers it to sentinels that have none.
-            assertThat(out.replaceAll("AUTH failed: ERR AUTH <password> called without.*", ""))
+            assertThat(HARMLESS.matcher(out).replaceAll(""))
                     .as(line)
                     .doesNotContainIgnoringCase("error")
-                    .doesNotContain("ERR ", "NOAUTH", "NOPERM");
+                    .doesNotContain("ERR", "NOAUTH", "NOPERM");
         } catch (IOException e) {
             throw new UncheckedIOException(line, e);
         } catch (InterruptedException e) {

@@ -75,6 +75,7 @@ enum Trouble {
                 .forEach(node -> catchThrowable(() -> node.command("CLUSTER", "DELSLOTS", "8"))); // it may know already
     }),
     NO_ROOM_ON_DISK("save-failed", at -> {
+        at.snapshot().delete(); // Redis 6.2 has written one for its replicas
         assertThat(at.snapshot().mkdir()).isTrue(); // no snapshot can be renamed to this
         at.primary().command("BGSAVE", "SCHEDULE");
     }),
