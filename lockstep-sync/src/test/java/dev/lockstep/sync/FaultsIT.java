@@ -53,13 +53,6 @@ class FaultsIT {
                 .start();
     }
 
-    private static void awaitTrouble(Sync sync, String text) {
-        Awaitility.await()
-                .atMost(BOUND)
-                .untilAsserted(() ->
-                        assertThat(sync.progress().lanes().get(0).trouble()).contains(text));
-    }
-
     private void count(int times) {
         for (int i = 0; i < times; i++) {
             writer.send("INCR", "counter:" + i % 50);
@@ -83,24 +76,24 @@ class FaultsIT {
             Copies.awaitInStep(sync, BOUND);
             server.command("CONFIG", "SET", "maxmemory", "1mb");
             count(500);
-            awaitTrouble(sync, "OOM command not allowed when used memory > 'maxmemory'");
+            Copies.awaitTrouble(sync, BOUND, "OOM command not allowed when used memory > 'maxmemory'");
             server.command("CONFIG", "SET", "maxmemory", "0");
             goesOn(sync);
             server.command("CONFIG", "SET", "min-replicas-to-write", "1");
             count(500);
-            awaitTrouble(sync, "NOREPLICAS");
+            Copies.awaitTrouble(sync, BOUND, "NOREPLICAS");
             server.command("CONFIG", "SET", "min-replicas-to-write", "0");
             goesOn(sync);
             server.command("REPLICAOF", "127.0.0.1", "1");
             count(500);
-            awaitTrouble(sync, "no primary that answers: ");
+            Copies.awaitTrouble(sync, BOUND, "no primary that answers: ");
             server.command("REPLICAOF", "NO", "ONE");
             goesOn(sync);
             admin.ok("CONFIG", "SET", "requirepass", "another");
             goesOn(sync);
             admin.ok("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes");
             count(500);
-            awaitTrouble(sync, "wants a password and none was given");
+            Copies.awaitTrouble(sync, BOUND, "wants a password and none was given");
             admin.ok("CONFIG", "SET", "requirepass", "");
             goesOnAfter(sync);
         }
@@ -116,7 +109,7 @@ class FaultsIT {
         writer.flush();
         target.primary().command("CONFIG", "SET", "maxmemory", "3mb");
         try (Sync sync = start()) {
-            awaitTrouble(sync, "OOM command not allowed when used memory > 'maxmemory'");
+            Copies.awaitTrouble(sync, BOUND, "OOM command not allowed when used memory > 'maxmemory'");
             Awaitility.await() // each attempt begins with something smaller, which may be refused too
                     .atMost(BOUND)
                     .until(() -> sync.progress().lanes().get(0).phase() == SyncProgress.Phase.FULL_COPY);
@@ -170,7 +163,7 @@ class FaultsIT {
             goesOn(sync);
             admin.ok("CLIENT", "KILL", "TYPE", "replica");
             admin.ok("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes");
-            awaitTrouble(sync, "wants a password and none was given");
+            Copies.awaitTrouble(sync, BOUND, "wants a password and none was given");
             admin.ok("CONFIG", "SET", "requirepass", "");
             goesOnAfter(sync);
         }
@@ -187,11 +180,11 @@ class FaultsIT {
         try (Sync sync = start()) {
             Copies.awaitInStep(sync, BOUND);
             target.primary().command("FLUSHALL");
-            awaitTrouble(sync, "the target was emptied");
+            Copies.awaitTrouble(sync, BOUND, "the target was emptied");
             goesOnAfter(sync);
             target.primary().command("FLUSHALL");
             count(500); // which writes checkpoints again
-            awaitTrouble(sync, "the target was emptied");
+            Copies.awaitTrouble(sync, BOUND, "the target was emptied");
             goesOnAfter(sync);
         }
     }
@@ -208,7 +201,7 @@ class FaultsIT {
                         .start()) {
             Copies.awaitInStep(sync, BOUND);
             cluster.primary(16_000).command("FLUSHALL");
-            awaitTrouble(sync, "the target was emptied");
+            Copies.awaitTrouble(sync, BOUND, "the target was emptied");
             count(500);
             Copies.awaitInStep(sync, BOUND);
             SyncIT.assertEqual(source, cluster);

@@ -105,11 +105,13 @@ class ForeignCommandsIT {
         }
     }
 
+    /** The writer changes more keys than the target could take with a round trip for each. */
     @Test
     void theCopyIsInStepWhileSuchCommandsGoOn() throws Exception {
         try (LocalDeployment source = LocalRedis.standalone().start();
-                LocalDeployment target = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().links(true).start();
                 Between between = lateCommand(source, "INCRBY", "LATER1")) {
+            target.clientLink(target.primary()).slow(Duration.ofMillis(3));
             AtomicBoolean done = new AtomicBoolean();
             Thread load = new Thread(() -> {
                 try (Writer writer = new Writer(source)) {
@@ -117,7 +119,7 @@ class ForeignCommandsIT {
                         writer.send("INCRBY", "key:" + i % 1_000, "3");
                         if (i % 10 == 9) {
                             writer.flush();
-                            Thread.sleep(25); // any faster, and a copy on a busy machine falls behind for good
+                            Thread.sleep(25);
                         }
                     }
                     writer.flush();

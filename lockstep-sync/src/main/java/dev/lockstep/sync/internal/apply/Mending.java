@@ -7,6 +7,7 @@ import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.Outlets;
 import dev.lockstep.sync.internal.rdb.DumpPayload;
 import dev.lockstep.sync.internal.server.Replies;
+import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.source.SourceReader;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.trouble.Obstacle;
@@ -18,6 +19,7 @@ import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -159,9 +161,12 @@ public final class Mending {
             drop(copy, "the source has gone on with another history");
             return;
         }
+        List<SourceReader.Value> due = new ArrayList<>();
         while (!values.isEmpty() && values.element().offset() == offset) {
-            SourceReader.Value value = values.remove();
-            put(value);
+            due.add(values.remove());
+        }
+        put(due);
+        for (SourceReader.Value value : due) {
             doubts.mended(value.key());
             mended.add(value.key());
         }
@@ -174,28 +179,44 @@ public final class Mending {
         }
     }
 
-    private void put(SourceReader.Value value) throws Setback, InterruptedException {
-        byte[] name = value.key().bytes();
-        Replies node = outlets.of(outlets.isSharded() ? Slots.of(name) : 0).replies(context.patience());
-        int database = value.key().database();
-        if (database != 0) {
-            node.ask(Words.of("SELECT", Integer.toString(database)));
+    /** In a pipeline: with a round trip for each key, a distant target falls behind a source that keeps changing such keys. */
+    private void put(List<SourceReader.Value> due) throws Setback, InterruptedException {
+        record Sent(Replies node, Words command, CompletableFuture<Reply> reply) {}
+        List<Sent> sent = new ArrayList<>();
+        int database = 0;
+        for (SourceReader.Value value : due) {
+            Replies node = nodeOf(value.key());
+            if (value.key().database() != database) {
+                database = value.key().database();
+                node.ask(Words.of("SELECT", Integer.toString(database))); // if refused, no key may follow
+            }
+            Words command = replacing(value);
+            sent.add(new Sent(node, command, node.send(command)));
         }
+        if (database != 0) {
+            sent.get(0).node().ask(Words.of("SELECT", "0")); // only a single node has several databases
+        }
+        for (Sent each : sent) {
+            each.node().await(each.reply(), each.command());
+        }
+    }
+
+    private Replies nodeOf(DatabaseKey key) throws Setback, InterruptedException {
+        return outlets.of(outlets.isSharded() ? Slots.of(key.bytes()) : 0).replies(context.patience());
+    }
+
+    private Words replacing(SourceReader.Value value) {
+        byte[] name = value.key().bytes();
         byte[] payload = value.payload();
         if (payload == null) {
-            node.ask(Words.of(ascii("DEL"), name));
-        } else {
-            long at = Math.max(0, value.expireAt());
-            try {
-                byte[] form = DumpPayload.forTarget(payload, context.targetFormat());
-                node.ask(Words.of(
-                        ascii("RESTORE"), name, ascii(Long.toString(at)), form, ascii("REPLACE"), ascii("ABSTTL")));
-            } catch (Obstacle e) {
-                throw new Obstacle("The " + value.key() + " cannot be copied: " + e.getMessage(), e);
-            }
+            return Words.of(ascii("DEL"), name);
         }
-        if (database != 0) {
-            node.ask(Words.of("SELECT", "0"));
+        byte[] at = ascii(Long.toString(Math.max(0, value.expireAt())));
+        try {
+            byte[] form = DumpPayload.forTarget(payload, context.targetFormat());
+            return Words.of(ascii("RESTORE"), name, at, form, ascii("REPLACE"), ascii("ABSTTL"));
+        } catch (Obstacle e) {
+            throw new Obstacle("The " + value.key() + " cannot be copied: " + e.getMessage(), e);
         }
     }
 

@@ -26,6 +26,7 @@ import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -148,17 +149,20 @@ public final class Received implements AutoCloseable, SourceListener {
     }
 
     /** All units of a generation, which have to cover it without a gap. */
-    static List<Unit> units(Generation generation) throws IOException, InterruptedException {
+    static List<Unit> units(Generation generation) {
         List<Unit> units = new ArrayList<>();
-        long at = generation.origin().offset();
-        CommandStream commands =
-                new CommandStream(generation.stream(), at, generation.origin().database(), CommandStream.MAX_BULK);
-        for (Unit unit = commands.next(0); unit != null; unit = commands.next(0)) {
-            assertThat(unit.from()).isEqualTo(at);
-            at = unit.to();
-            units.add(unit);
-        }
-        assertThat(at).as("the last unit ends where the spool does").isEqualTo(generation.end());
+        long start = generation.origin().offset();
+        CommandStream commands = new CommandStream(
+                generation.stream(), start, generation.origin().database(), CommandStream.MAX_BULK);
+        AtomicLong at = new AtomicLong(start);
+        // The spool grows without a writer too: the server sends pings, and deletes keys that expire.
+        until("the last unit ends where the spool does", () -> {
+            for (Unit unit = commands.next(0); unit != null; unit = commands.next(0)) {
+                assertThat(unit.from()).isEqualTo(at.getAndSet(unit.to()));
+                units.add(unit);
+            }
+            return at.get() == generation.end();
+        });
         return units;
     }
 
