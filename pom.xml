@@ -38,7 +38,7 @@
     <maven.compiler.release>17</maven.compiler.release>
     <project.build.sourceEncoding>UTF-8</project.build.sourceEncoding>
     <project.build.outputTimestamp>2026-11-22T00:00:00Z</project.build.outputTimestamp>
-    <lettuce.version>7.5.2.RELEASE</lettuce.version>
+    <lettuce.version>7.9.0.RELEASE</lettuce.version>
     <!-- The Netty that Lettuce asks for has published vulnerabilities. Not in lockstep-bom: Spring Boot 3.5 needs Netty 4.1. -->
     <netty.version>4.2.21.Final</netty.version>
     <errorprone.version>2.42.0</errorprone.version>

@@ -40,7 +40,11 @@
       <artifactId>lockstep-local</artifactId>
     </dependency>
 
-    <!-- what a user would take instead, to be compared with -->
+    <!-- what a user would take instead, to be compared with; Lettuce comes first, since it needs the newer libraries -->
+    <dependency>
+      <groupId>io.lettuce</groupId>
+      <artifactId>lettuce-core</artifactId>
+    </dependency>
     <dependency>
       <groupId>redis.clients</groupId>
       <artifactId>jedis</artifactId>

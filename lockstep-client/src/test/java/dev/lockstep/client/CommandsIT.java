@@ -42,6 +42,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** The command set as a Lettuce user knows it, on a Sentinel deployment where nothing fails. */
 @Execution(ExecutionMode.SAME_THREAD)
+@SuppressWarnings("deprecation") // users call reactive()
 class CommandsIT {
 
     private static LocalDeployment redis;

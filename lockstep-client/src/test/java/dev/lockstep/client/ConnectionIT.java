@@ -31,6 +31,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** A connection means what it means in Lettuce, or says at once that it does not. */
 @Execution(ExecutionMode.SAME_THREAD)
+@SuppressWarnings("deprecation") // users call reactive()
 class ConnectionIT {
 
     @AutoClose

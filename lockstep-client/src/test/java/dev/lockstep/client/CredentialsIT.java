@@ -16,6 +16,7 @@ import reactor.core.publisher.Mono;
 import reactor.core.publisher.Sinks;
 
 /** New credentials for connections that are in use. */
+@SuppressWarnings("deprecation") // users have such providers
 class CredentialsIT {
 
     /** As those of cloud vendors are. */

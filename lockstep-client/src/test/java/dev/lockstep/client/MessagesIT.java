@@ -11,6 +11,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Test;
 
 /** Connections for messages, after their server has been away. */
+@SuppressWarnings("deprecation") // the oldest supported Lettuce has only EventBus.get()
 class MessagesIT {
 
     @Test

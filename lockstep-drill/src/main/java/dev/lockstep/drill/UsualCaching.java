@@ -2,6 +2,7 @@ package dev.lockstep.drill;
 
 import io.lettuce.core.KeyValue;
 import io.lettuce.core.RedisException;
+import io.lettuce.core.SetArgs;
 import io.lettuce.core.resource.ClientResources;
 import java.sql.Connection;
 import java.time.Duration;
@@ -105,7 +106,7 @@ final class UsualCaching implements Caching {
         String value = load(row);
         if (value != null) {
             try {
-                lines.primary().setex(key(row), EXPIRY_SECONDS, value);
+                lines.primary().set(key(row), value, SetArgs.Builder.ex(EXPIRY_SECONDS));
             } catch (RedisException | CancellationException e) {
                 // Then the next one fills it.
             }

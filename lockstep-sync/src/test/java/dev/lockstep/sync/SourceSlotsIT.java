@@ -28,6 +28,7 @@ import org.junit.jupiter.api.io.TempDir;
 
 /** Copies of a Redis Cluster whose slots move from shard to shard meanwhile. */
 @Timeout(180)
+@SuppressWarnings("deprecation") // applications send PSETEX
 class SourceSlotsIT {
 
     private static final Duration BOUND = Duration.ofSeconds(60);

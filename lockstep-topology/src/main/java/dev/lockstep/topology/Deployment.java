@@ -1,6 +1,7 @@
 package dev.lockstep.topology;
 
 import io.lettuce.core.ClientOptions;
+import io.lettuce.core.RedisCredentials;
 import io.lettuce.core.RedisCredentialsProvider;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.SocketOptions;
@@ -10,6 +11,7 @@ import io.netty.handler.ssl.SslContextBuilder;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import java.util.function.UnaryOperator;
@@ -103,8 +105,14 @@ public final class Deployment {
     }
 
     /** Who is asked for the user and password of the data nodes at each new connection. */
+    @SuppressWarnings("deprecation") // released API
     public RedisCredentialsProvider credentials() {
-        return settings.login.provider(settings.connectTimeout);
+        return settings.login.credentials().within(settings.connectTimeout);
+    }
+
+    /** Asks {@link #credentials()} for the user and password of a new connection to a data node. */
+    public CompletableFuture<RedisCredentials> resolveCredentials() {
+        return settings.login.credentials().resolve(settings.connectTimeout);
     }
 
     Login login() {
@@ -167,12 +175,12 @@ public final class Deployment {
 
     /** What Lettuce needs to connect to one data node of this deployment. */
     public RedisURI dataNode(NodeAddress address) {
-        return uri(address, credentials(), settings.tls, settings.database);
+        return uri(address, settings.login, settings.tls, settings.database);
     }
 
     /** What Lettuce needs to connect to one sentinel of this deployment. */
     public RedisURI sentinelNode(NodeAddress address) {
-        return uri(address, settings.sentinelLogin.provider(settings.connectTimeout), sentinelTls(), 0);
+        return uri(address, settings.sentinelLogin, sentinelTls(), 0);
     }
 
     /** One sentinel as a single server, to which this process speaks as it does to the sentinels of this deployment. */
@@ -189,7 +197,7 @@ public final class Deployment {
         return server.build();
     }
 
-    private RedisURI uri(NodeAddress address, RedisCredentialsProvider credentials, @Nullable Tls tls, int database) {
+    private RedisURI uri(NodeAddress address, Login login, @Nullable Tls tls, int database) {
         // The timeout of a RedisURI bounds the handshake: a frozen server accepts connections and never answers.
         RedisURI.Builder uri = RedisURI.builder()
                 .withHost(address.host())
@@ -202,7 +210,7 @@ public final class Deployment {
         if (tls != null) {
             uri.withSsl(true).withVerifyPeer(tls.verifyPeer());
         }
-        return uri.withAuthentication(credentials).build();
+        return login.credentials().addTo(uri, settings.connectTimeout).build();
     }
 
     /**
@@ -337,8 +345,9 @@ public final class Deployment {
          * passwords that are changed and tokens that expire. If it supports streaming, open connections authenticate anew
          * with what it gives.
          */
+        @SuppressWarnings("deprecation") // released API
         public Builder credentials(RedisCredentialsProvider provider) {
-            this.login = new Login(null, null, provider);
+            this.login = new Login(null, null, Credentials.foreign(provider));
             return this;
         }
 
@@ -355,8 +364,9 @@ public final class Deployment {
         }
 
         /** Who is asked for the user and password of the sentinels; as {@link #credentials(RedisCredentialsProvider)}. */
+        @SuppressWarnings("deprecation") // released API
         public Builder sentinelCredentials(RedisCredentialsProvider provider) {
-            this.sentinelLogin = new Login(null, null, provider);
+            this.sentinelLogin = new Login(null, null, Credentials.foreign(provider));
             return this;
         }
 

@@ -1,8 +1,5 @@
 package dev.lockstep.topology;
 
-import io.lettuce.core.RedisCredentialsProvider;
-import io.lettuce.core.StaticCredentialsProvider;
-import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -15,14 +12,14 @@ import org.jspecify.annotations.Nullable;
 record Login(
         @Nullable String username,
         @Nullable String password,
-        @Nullable RedisCredentialsProvider asked) {
+        @Nullable Credentials asked) {
 
     static final Login NONE = new Login(null, null, null);
 
     /** With a password that is read again at each new connection. */
     static Login of(@Nullable String username, SecretFile file) {
-        FileCredentials credentials = new FileCredentials(username, file);
-        return new Login(username, credentials.password(), credentials);
+        PasswordFile passwords = new PasswordFile(username, file);
+        return new Login(username, passwords.password(), Credentials.from(passwords));
     }
 
     /** Whether anything is said of user or password. */
@@ -36,16 +33,11 @@ record Login(
 
     /** Whether open connections have to authenticate anew from time to time. */
     boolean isRenewed() {
-        return asked != null && asked.supportsStreaming();
+        return asked != null && asked.areRenewed();
     }
 
-    RedisCredentialsProvider provider(Duration connectTimeout) {
-        if (asked != null) {
-            return asked instanceof FileCredentials ? asked : new AskedCredentials(asked, connectTimeout);
-        }
-        return password == null
-                ? new StaticCredentialsProvider(null, null)
-                : new StaticCredentialsProvider(username == null ? "default" : username, password.toCharArray());
+    Credentials credentials() {
+        return asked != null ? asked : Credentials.fixed(username, password);
     }
 
     /** Without the password. */

@@ -25,7 +25,7 @@ record Problem(Kind kind, String text, boolean lasting) {
             if (at instanceof RedisCommandExecutionException) {
                 return ofReply(String.valueOf(at.getMessage()), approach.sentinel());
             }
-            if (at instanceof AskedCredentials.Failure) {
+            if (at instanceof Credentials.Failure) {
                 return new Problem(
                         approach.sentinel() ? Kind.SENTINEL_AUTHENTICATION : Kind.AUTHENTICATION,
                         "it was not asked, since " + at.getMessage(),

@@ -5,7 +5,6 @@ import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.RedisCommandInterruptedException;
 import io.lettuce.core.RedisCommandTimeoutException;
 import io.lettuce.core.RedisConnectionException;
-import io.lettuce.core.RedisCredentialsProvider;
 import io.lettuce.core.RedisException;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.api.StatefulRedisConnection;
@@ -62,8 +61,7 @@ final class Wire {
         this.address = address;
         this.uri = uri;
         // It lives for seconds. Credentials that are renewed meanwhile would be sent into its transactions.
-        RedisCredentialsProvider provider = uri.getCredentialsProvider();
-        uri.setCredentialsProvider(() -> provider.resolveCredentials());
+        Credentials.neverRenew(uri);
         this.client = client;
         this.approach = approach;
         this.patience = deployment.connectTimeout();

@@ -25,6 +25,7 @@ import reactor.core.publisher.Mono;
 import reactor.core.publisher.Sinks;
 
 /** Passwords that are changed while a deployment is watched. */
+@SuppressWarnings("deprecation") // users have such providers
 class CredentialsIT {
 
     private static ClientResources resources;

@@ -23,6 +23,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 import reactor.core.publisher.Mono;
 
+@SuppressWarnings("deprecation") // users have such providers of credentials
 class DeploymentTest {
 
     private static Deployment parse(String uri) {

@@ -134,7 +134,7 @@ public final class LinkOpener {
 
     /** Says who it is, once the deployment's provider has told that, on whatever thread. */
     private void greet(Link link, String name, Attempt attempt) {
-        var unused = deployment.credentials().resolveCredentials().toFuture().whenComplete((told, failure) -> {
+        var unused = deployment.resolveCredentials().whenComplete((told, failure) -> {
             if (failure != null) {
                 attempt.refused(link, Setback.causes(failure));
             } else {

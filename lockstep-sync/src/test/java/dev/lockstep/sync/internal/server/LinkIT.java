@@ -39,6 +39,7 @@ import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 
 /** One connection to a real server: who may make it, what comes back on it, and how it ends. */
+@SuppressWarnings("deprecation") // users have such providers of credentials
 class LinkIT {
 
     private static final EventLoopGroup LOOPS = LinkOpener.loops("link", 2);

@@ -1,20 +1,17 @@
 package dev.lockstep.topology;
 
 import io.lettuce.core.RedisCredentials;
-import io.lettuce.core.RedisCredentialsProvider;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
-import reactor.core.publisher.Mono;
-import reactor.core.scheduler.Schedulers;
 
 /**
  * Credentials whose password is read from its file again for each new connection. While the file cannot be used, perhaps
  * since somebody is writing it, the password that it had before counts.
  */
-final class FileCredentials implements RedisCredentialsProvider {
+final class PasswordFile {
 
-    private static final Logger LOG = LoggerFactory.getLogger(FileCredentials.class);
+    private static final Logger LOG = LoggerFactory.getLogger(PasswordFile.class);
 
     private final String username;
     private final SecretFile file;
@@ -23,7 +20,7 @@ final class FileCredentials implements RedisCredentialsProvider {
     private volatile @Nullable String warned;
 
     /** @throws IllegalArgumentException if the file has no password */
-    FileCredentials(@Nullable String username, SecretFile file) {
+    PasswordFile(@Nullable String username, SecretFile file) {
         this.username = username == null ? "default" : username;
         this.file = file;
         this.mayChange = file.mayChange();
@@ -35,13 +32,11 @@ final class FileCredentials implements RedisCredentialsProvider {
         return password;
     }
 
-    /** Read on a thread that may wait: this is asked for on event loops, and a file may be on another machine. */
-    @Override
-    public Mono<RedisCredentials> resolveCredentials() {
-        return mayChange ? Mono.fromCallable(this::read).subscribeOn(Schedulers.boundedElastic()) : Mono.just(known());
+    boolean mayChange() {
+        return mayChange;
     }
 
-    private RedisCredentials read() {
+    RedisCredentials read() {
         try {
             password = file.read();
             warned = null;
@@ -55,7 +50,7 @@ final class FileCredentials implements RedisCredentialsProvider {
         return known();
     }
 
-    private RedisCredentials known() {
+    RedisCredentials known() {
         return RedisCredentials.just(username, password.toCharArray());
     }
 }
