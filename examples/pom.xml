@@ -5,13 +5,14 @@
   <parent>
     <groupId>dev.lockstep</groupId>
     <artifactId>lockstep-parent</artifactId>
-    <version>0.1.0-SNAPSHOT</version>
+    <version>0.2.0</version>
   </parent>
 
   <artifactId>examples</artifactId>
   <description>What the documents show and say, compiled and tested.</description>
 
   <properties>
+    <module.name>dev.lockstep.examples</module.name>
     <!-- not published -->
     <maven.javadoc.skip>true</maven.javadoc.skip>
   </properties>

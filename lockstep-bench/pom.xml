@@ -5,13 +5,14 @@
   <parent>
     <groupId>dev.lockstep</groupId>
     <artifactId>lockstep-parent</artifactId>
-    <version>0.1.0-SNAPSHOT</version>
+    <version>0.2.0</version>
   </parent>
 
   <artifactId>lockstep-bench</artifactId>
   <description>Benchmarks beside what a user would take instead; not published.</description>
 
   <properties>
+    <module.name>dev.lockstep.bench</module.name>
     <!-- not published -->
     <maven.javadoc.skip>true</maven.javadoc.skip>
   </properties>

@@ -5,12 +5,12 @@
 
   <groupId>dev.lockstep</groupId>
   <artifactId>lockstep-bom</artifactId>
-  <version>0.1.0-SNAPSHOT</version>
+  <version>0.2.0</version>
   <packaging>pom</packaging>
 
   <name>lockstep-bom</name>
   <description>Versions of Lockstep's libraries that belong together; to be imported.</description>
-  <!-- Where the repository can be read and cloned. It has no public place yet: a release is told with -Dlockstep.url=… -->
+  <!-- lockstep.url, lockstep.maintainer and lockstep.email are parameters of a release. -->
   <url>${lockstep.url}</url>
 
   <licenses>
@@ -22,7 +22,8 @@
 
   <developers>
     <developer>
-      <name>The Lockstep maintainers</name>
+      <name>${lockstep.maintainer}</name>
+      <email>${lockstep.email}</email>
       <url>${lockstep.url}</url>
     </developer>
   </developers>
@@ -157,6 +158,18 @@
                       <message>Maven Central asks where the project lives: give the https address of its public repository, -Dlockstep.url=https://…</message>
                       <regexMessage>Maven Central asks where the project lives, and '${lockstep.url}' is no https address: give -Dlockstep.url=https://…</regexMessage>
                     </requireProperty>
+                    <requireProperty>
+                      <property>lockstep.maintainer</property>
+                      <regex>[^&lt;&gt;&amp;,\s][^&lt;&gt;&amp;,\r\n]*</regex>
+                      <message>A release names its maintainer: give -Dlockstep.maintainer='Jo Doe'</message>
+                      <regexMessage>The maintainer '${lockstep.maintainer}' is empty, or has one of &lt; &gt; &amp; or a comma: give only a name, -Dlockstep.maintainer='Jo Doe'</regexMessage>
+                    </requireProperty>
+                    <requireProperty>
+                      <property>lockstep.email</property>
+                      <regex>[\w.+-]+@[\w.-]+</regex>
+                      <message>A release names the address for reports of vulnerabilities: give -Dlockstep.email=…</message>
+                      <regexMessage>'${lockstep.email}' is no email address: give -Dlockstep.email=name@example.org</regexMessage>
+                    </requireProperty>
                   </rules>
                 </configuration>
               </execution>
@@ -196,6 +209,7 @@
               <excludeArtifacts>
                 <excludeArtifact>lockstep-parent</excludeArtifact>
                 <excludeArtifact>lockstep-cli</excludeArtifact>
+                <excludeArtifact>lockstep-ops</excludeArtifact>
                 <excludeArtifact>lockstep-bench</excludeArtifact>
                 <excludeArtifact>examples</excludeArtifact>
                 <excludeArtifact>examples-spring-boot</excludeArtifact>

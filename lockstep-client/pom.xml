@@ -5,34 +5,21 @@
   <parent>
     <groupId>dev.lockstep</groupId>
     <artifactId>lockstep-parent</artifactId>
-    <version>0.1.0-SNAPSHOT</version>
+    <version>0.2.0</version>
   </parent>
 
   <artifactId>lockstep-client</artifactId>
   <name>lockstep-client</name>
   <description>The promises: reads, writes, sessions, failover.</description>
 
+  <properties>
+    <module.name>dev.lockstep.client</module.name>
+  </properties>
+
   <dependencies>
     <dependency>
       <groupId>dev.lockstep</groupId>
       <artifactId>lockstep-topology</artifactId>
-    </dependency>
-    <!-- All that Lettuce names of Netty, so that a program gets our newer version throughout, unless it manages its own. -->
-    <dependency>
-      <groupId>io.netty</groupId>
-      <artifactId>netty-common</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.netty</groupId>
-      <artifactId>netty-handler</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.netty</groupId>
-      <artifactId>netty-resolver-dns</artifactId>
-    </dependency>
-    <dependency>
-      <groupId>io.netty</groupId>
-      <artifactId>netty-transport</artifactId>
     </dependency>
     <dependency>
       <!-- @GuardedBy, which the compiler's checks read, and nobody who uses the client needs. -->

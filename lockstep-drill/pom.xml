@@ -5,12 +5,16 @@
   <parent>
     <groupId>dev.lockstep</groupId>
     <artifactId>lockstep-parent</artifactId>
-    <version>0.1.0-SNAPSHOT</version>
+    <version>0.2.0</version>
   </parent>
 
   <artifactId>lockstep-drill</artifactId>
   <name>lockstep-drill</name>
   <description>Faults, workload, history, checkers and report; plain Lettuce as control.</description>
+
+  <properties>
+    <module.name>dev.lockstep.drill</module.name>
+  </properties>
 
   <dependencies>
     <dependency>

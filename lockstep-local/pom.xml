@@ -5,12 +5,16 @@
   <parent>
     <groupId>dev.lockstep</groupId>
     <artifactId>lockstep-parent</artifactId>
-    <version>0.1.0-SNAPSHOT</version>
+    <version>0.2.0</version>
   </parent>
 
   <artifactId>lockstep-local</artifactId>
   <name>lockstep-local</name>
   <description>Real redis-server processes as standalone or Sentinel deployments, with faults; a JUnit extension.</description>
+
+  <properties>
+    <module.name>dev.lockstep.local</module.name>
+  </properties>
 
   <dependencies>
     <dependency>

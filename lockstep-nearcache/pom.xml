@@ -5,12 +5,16 @@
   <parent>
     <groupId>dev.lockstep</groupId>
     <artifactId>lockstep-parent</artifactId>
-    <version>0.1.0-SNAPSHOT</version>
+    <version>0.2.0</version>
   </parent>
 
   <artifactId>lockstep-nearcache</artifactId>
   <name>lockstep-nearcache</name>
   <description>A copy inside the JVM, bounded, and never older than promised.</description>
+
+  <properties>
+    <module.name>dev.lockstep.nearcache</module.name>
+  </properties>
 
   <dependencies>
     <dependency>

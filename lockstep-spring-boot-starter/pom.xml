@@ -5,7 +5,7 @@
   <parent>
     <groupId>dev.lockstep</groupId>
     <artifactId>lockstep-parent</artifactId>
-    <version>0.1.0-SNAPSHOT</version>
+    <version>0.2.0</version>
   </parent>
 
   <artifactId>lockstep-spring-boot-starter</artifactId>
@@ -13,6 +13,7 @@
   <description>All of Spring Data Redis over Lockstep, by one dependency.</description>
 
   <properties>
+    <module.name>dev.lockstep.spring</module.name>
     <!-- The oldest release that the starter works with: what is compiled against it also runs on later ones, and an
          application's own release of Spring Boot takes the place of this one. .ci/spring-tests tests the others. -->
     <spring-boot.version>3.5.16</spring-boot.version>

@@ -5,12 +5,16 @@
   <parent>
     <groupId>dev.lockstep</groupId>
     <artifactId>lockstep-parent</artifactId>
-    <version>0.1.0-SNAPSHOT</version>
+    <version>0.2.0</version>
   </parent>
 
   <artifactId>lockstep-sync</artifactId>
   <name>lockstep-sync</name>
   <description>One deployment kept equal to another through crashes, failovers and different sharding; and verified.</description>
+
+  <properties>
+    <module.name>dev.lockstep.sync</module.name>
+  </properties>
 
   <dependencies>
     <dependency>

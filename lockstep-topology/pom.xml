@@ -5,12 +5,16 @@
   <parent>
     <groupId>dev.lockstep</groupId>
     <artifactId>lockstep-parent</artifactId>
-    <version>0.1.0-SNAPSHOT</version>
+    <version>0.2.0</version>
   </parent>
 
   <artifactId>lockstep-topology</artifactId>
   <name>lockstep-topology</name>
   <description>Shards, primaries, replicas, histories and offsets: observed, verified, published.</description>
+
+  <properties>
+    <module.name>dev.lockstep.topology</module.name>
+  </properties>
 
   <dependencies>
     <dependency>
@@ -18,6 +22,23 @@
       <artifactId>lettuce-core</artifactId>
     </dependency>
 
+    <!-- All that Lettuce names of Netty, so that a program gets our newer version throughout, unless it manages its own. -->
+    <dependency>
+      <groupId>io.netty</groupId>
+      <artifactId>netty-common</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.netty</groupId>
+      <artifactId>netty-handler</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.netty</groupId>
+      <artifactId>netty-resolver-dns</artifactId>
+    </dependency>
+    <dependency>
+      <groupId>io.netty</groupId>
+      <artifactId>netty-transport</artifactId>
+    </dependency>
     <dependency>
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-api</artifactId>

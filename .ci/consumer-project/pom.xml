@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- A user's project: no parent, and nothing but the dependency. .ci/consumer builds it outside of this repository. -->
+<!-- A user's project: no parent, and nothing but the dependency. .ci/bundle builds it outside of this repository. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
   <modelVersion>4.0.0</modelVersion>
 
@@ -18,7 +18,7 @@
       <dependency>
         <groupId>dev.lockstep</groupId>
         <artifactId>lockstep-bom</artifactId>
-        <version>0.1.0-SNAPSHOT</version>
+        <version>0.2.0</version>
         <type>pom</type>
         <scope>import</scope>
       </dependency>

@@ -32,7 +32,7 @@
     <dependency>
       <groupId>dev.lockstep</groupId>
       <artifactId>lockstep-spring-boot-starter</artifactId>
-      <version>0.1.0-SNAPSHOT</version>
+      <version>0.2.0</version>
     </dependency>
     <dependency>
       <groupId>org.springframework.boot</groupId>
@@ -53,7 +53,7 @@
     <dependency>
       <groupId>dev.lockstep</groupId>
       <artifactId>lockstep-readthrough</artifactId>
-      <version>0.1.0-SNAPSHOT</version>
+      <version>0.2.0</version>
     </dependency>
     <dependency>
       <groupId>com.h2database</groupId>
@@ -73,7 +73,7 @@
     <dependency>
       <groupId>dev.lockstep</groupId>
       <artifactId>lockstep-local</artifactId>
-      <version>0.1.0-SNAPSHOT</version>
+      <version>0.2.0</version>
       <scope>test</scope>
     </dependency>
   </dependencies>

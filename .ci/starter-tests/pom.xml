@@ -33,27 +33,27 @@
     <dependency>
       <groupId>dev.lockstep</groupId>
       <artifactId>lockstep-spring-boot-starter</artifactId>
-      <version>0.1.0-SNAPSHOT</version>
+      <version>0.2.0</version>
     </dependency>
     <dependency>
       <groupId>dev.lockstep</groupId>
       <artifactId>lockstep-local</artifactId>
-      <version>0.1.0-SNAPSHOT</version>
+      <version>0.2.0</version>
     </dependency>
     <dependency>
       <groupId>dev.lockstep</groupId>
       <artifactId>lockstep-local-database</artifactId>
-      <version>0.1.0-SNAPSHOT</version>
+      <version>0.2.0</version>
     </dependency>
     <dependency>
       <groupId>dev.lockstep</groupId>
       <artifactId>lockstep-readthrough</artifactId>
-      <version>0.1.0-SNAPSHOT</version>
+      <version>0.2.0</version>
     </dependency>
     <dependency>
       <groupId>dev.lockstep</groupId>
       <artifactId>lockstep-readthrough</artifactId>
-      <version>0.1.0-SNAPSHOT</version>
+      <version>0.2.0</version>
       <type>test-jar</type>
     </dependency>
     <dependency>

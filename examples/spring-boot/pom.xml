@@ -5,7 +5,7 @@
   <parent>
     <groupId>dev.lockstep</groupId>
     <artifactId>lockstep-parent</artifactId>
-    <version>0.1.0-SNAPSHOT</version>
+    <version>0.2.0</version>
     <relativePath>../../pom.xml</relativePath>
   </parent>
 
@@ -13,6 +13,7 @@
   <description>A small shop with Spring Boot, and a page on which one kills its Redis.</description>
 
   <properties>
+    <module.name>com.example.shop</module.name>
     <spring-boot.version>4.1.1</spring-boot.version>
     <!-- not published -->
     <maven.javadoc.skip>true</maven.javadoc.skip>

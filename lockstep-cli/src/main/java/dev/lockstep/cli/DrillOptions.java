@@ -18,6 +18,8 @@ import picocli.CommandLine.Option;
 /** The options from which a drill's settings are made; what is not given is as the settings have it. */
 final class DrillOptions {
 
+    private static final String POSTGRESQL = "/postgres-linux-x86_64.txz";
+
     /** What a drill is about. */
     enum Workload {
         /** The promises of the client, by {@link DrillOptions#settings}. */
@@ -198,6 +200,10 @@ final class DrillOptions {
             throw new IllegalArgumentException(
                     "--database-bin needs a JDBC driver, which does not come along because of its licence;"
                             + " add --database-driver with the jar of mariadb-java-client or mysql-connector-j");
+        }
+        if (databaseBin == null && DrillOptions.class.getResource(POSTGRESQL) == null) {
+            throw new IllegalArgumentException("--workload database needs PostgreSQL, which this package leaves out;"
+                    + " run it with the complete command: java -jar lockstep.jar drill --workload database");
         }
         return new DatabaseSetup(
                 databaseFaults == null ? DatabaseSetup.USUAL.faults() : DatabaseFault.parse(databaseFaults),

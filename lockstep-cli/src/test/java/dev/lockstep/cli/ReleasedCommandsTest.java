@@ -115,7 +115,7 @@ class ReleasedCommandsTest {
     /** Whose results are all there, so that no server is started. */
     @Test
     void aCampaignOfAReleasedVersionIsGoneOnWith() throws IOException {
-        Path results = Released.FOLDER.resolve("0.1.0/results.tsv");
+        Path results = Released.FOLDER.resolve("471e93b/results.tsv");
         Path copy = Files.copy(results, temp.resolve("results.tsv"));
         String line =
                 "drill --campaign 2 --seed 1 --duration 8s --faults pause-replica --rate 200 --threads 4 --json --out "

@@ -75,7 +75,8 @@ record ServerBinary(Path path, String version) {
                 "No redis-server found that runs here. Tried, beside serverBin (not given) and the"
                         + " system property " + PROPERTY + " (not set):\n- " + String.join("\n- ", tried)
                         + "\n- redis-server and valkey-server on the PATH: no" + (tried.size() > 1 ? " other" : "ne")
-                        + "\nInstall Redis or Valkey, or name its server binary with serverBin (--server-bin).");
+                        + "\nInstall Redis or Valkey (the package redis-server or valkey-server), or name its server binary with"
+                        + " serverBin (--server-bin).");
     }
 
     static Path embedded() {

@@ -1,0 +1,90 @@
+package dev.lockstep.cli;
+
+import java.time.LocalDate;
+import java.util.List;
+import java.util.Locale;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import picocli.CommandLine;
+
+/** Turns the help of a command into a man page, so that the two never differ. */
+record ManPages(String version, LocalDate date) {
+
+    /** So wide that the help wraps no line. */
+    private static final int WIDTH = 2_000;
+
+    private static final Pattern HEADING = Pattern.compile("([A-Z][a-z]+(?: [a-z]+)?):");
+    private static final Pattern TERM_AND_TEXT = Pattern.compile(" +(\\S.*?) {2,}(\\S.*)");
+
+    static String name(CommandLine command) {
+        return command.getCommandSpec().qualifiedName("-");
+    }
+
+    /** The first sentence of the description, without its full stop. */
+    static String summary(String... description) {
+        return String.join(" ", description).replaceFirst("(?s)\\.(\\s.*)?$", "");
+    }
+
+    String of(CommandLine command) {
+        List<String> help = command.setUsageHelpWidth(WIDTH)
+                .setUsageHelpLongOptionsMaxWidth(WIDTH / 2)
+                .getUsageMessage()
+                .lines()
+                .toList();
+        StringBuilder page = new StringBuilder("""
+                .TH %s 1 %s "Lockstep %s" "User Commands"
+                .nh
+                .ad l
+                .SH NAME
+                %s \\- %s
+                .SH SYNOPSIS
+                %s
+                .SH DESCRIPTION
+                """.formatted(
+                        name(command).toUpperCase(Locale.ROOT),
+                        date,
+                        version,
+                        text(name(command)),
+                        text(summary(command.getCommandSpec().usageMessage().description())),
+                        text(help.get(0).replaceFirst("^Usage: ", ""))));
+        boolean describing = true;
+        for (String line : help.subList(1, help.size())) {
+            if (describing && line.startsWith(" ")) {
+                describing = false;
+                page.append(".SH OPTIONS\n");
+            }
+            page.append(roff(line));
+        }
+        return page + ".SH SEE ALSO\n" + related(command) + "\n";
+    }
+
+    private static String roff(String line) {
+        Matcher heading = HEADING.matcher(line);
+        Matcher term = TERM_AND_TEXT.matcher(line);
+        if (line.isBlank()) {
+            return ".PP\n";
+        } else if (heading.matches()) {
+            return ".SH " + heading.group(1).toUpperCase(Locale.ROOT) + "\n";
+        } else if (term.matches()) {
+            return ".TP\n\\fB" + text(term.group(1)) + "\\fR\n" + text(term.group(2)) + "\n";
+        }
+        return text(line.strip()) + "\n.br\n";
+    }
+
+    private static String related(CommandLine command) {
+        List<CommandLine> others = command.getParent() == null
+                ? List.copyOf(command.getSubcommands().values())
+                : List.of(command.getParent());
+        return others.stream().map(other -> ".BR " + text(name(other)) + " (1)").collect(Collectors.joining(",\n"));
+    }
+
+    /** Hyphens and quotes must stay ASCII, or an example that is pasted from the page does not run. */
+    private static String text(String plain) {
+        return plain.replace("\\", "\\e")
+                .replace("-", "\\-")
+                .replace("'", "\\(aq")
+                .replace("…", "...")
+                .replaceFirst("^\\.", "\\\\&.");
+    }
+}

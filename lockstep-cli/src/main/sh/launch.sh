@@ -1,0 +1,83 @@
+# shellcheck shell=bash
+# Finds Java and starts the command. The launchers of the checkout and of the packages both read this file.
+
+say() { printf 'lockstep: %s\n' "$*" >&2; }
+
+# The feature release of the Java in a folder, such as 17; nothing if there is none.
+release_of() {
+  [ -x "$1/bin/java" ] || return 0
+  local version=
+  if [ -r "$1/release" ]; then
+    version=$(sed -n 's/^JAVA_VERSION="\([0-9.]*\).*/\1/p' "$1/release")
+  fi
+  if [ -z "$version" ]; then
+    version=$("$1/bin/java" -version 2>&1 | sed -n '1s/.*"\([0-9.]*\).*/\1/p')
+  fi
+  version=${version#1.} # Java 8 calls itself 1.8
+  printf '%s' "${version%%.*}"
+}
+
+home_on_path() {
+  local java link
+  java=$(command -v java) || return 0
+  while [ -L "$java" ]; do
+    link=$(readlink "$java")
+    case $link in
+      /*) java=$link ;;
+      *) java=$(dirname "$java")/$link ;;
+    esac
+  done
+  (cd "$(dirname "$java")/.." && pwd -P)
+}
+
+find_java() {
+  local seen='' home release
+  for home in "${JAVA_HOME:-}" "$(home_on_path)"; do
+    if [ -n "$home" ]; then
+      release=$(release_of "$home")
+      if [ "${release:-0}" -ge 17 ]; then
+        java_home=$home
+        return
+      fi
+      seen="$seen $home has ${release:+Java }${release:-no Java}."
+    fi
+  done
+  say "Java 17 or newer is needed.${seen:- JAVA_HOME is not set and there is no java on the PATH.}" \
+    "Install it, or set JAVA_HOME to it."
+  exit 1
+}
+
+# archive_classes JAR: writes classes.jsa beside it, with which the JVM starts in half the time. The command also works without.
+archive_classes() {
+  local archive=${1%/*}/classes.jsa
+  rm -f "$archive"
+  "$java_home/bin/java" -XX:ArchiveClassesAtExit="$archive.part" -Xlog:disable -jar "$1" \
+    status --color always 'redis-sentinel://127.0.0.1:1#warm-up' >/dev/null 2>&1 || true
+  if [ -f "$archive.part" ]; then mv -f "$archive.part" "$archive"; fi
+}
+
+# launch NAME JAR ARGUMENT...: becomes the JVM, so that a signal to this process is a signal to the JVM. The help shows NAME.
+launch() {
+  local typed=$1 jar=$2 archive=${2%/*}/classes.jsa terminals options
+  shift 2
+  # In a locale that knows only ASCII, as under cron, Java would read question marks for all other letters of names and patterns.
+  case $(locale charmap 2>/dev/null) in
+    '' | ANSI_X3.4-1968) export LC_ALL=C.UTF-8 ;;
+  esac
+
+  terminals=0
+  if [ -t 1 ]; then terminals=$terminals,1; fi
+  if [ -t 2 ]; then terminals=$terminals,2; fi
+  options=(-Dlockstep.command="$typed" -Dlockstep.terminals="$terminals" -Xshare:auto -Xlog:disable -Xlog:all=error:stderr)
+  # Nobody records the events of these libraries, and preparing them takes a tenth of a short command's time.
+  options+=(-Dio.lettuce.core.jfr=false -Dio.netty.jfr.enabled=false)
+  if [ -f "$archive" ]; then options+=(-XX:SharedArchiveFile="$archive"); fi
+  # The optimising compiler and a parallel collector take more than they give, but where much is computed for minutes.
+  case "$* " in
+    drill*--workload?database*) options+=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC) ;; # its callers mostly wait
+    'drill '*) ;;
+    *) options+=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC) ;;
+  esac
+
+  exec "$java_home/bin/java" "${options[@]}" -jar "$jar" "$@"
+}
