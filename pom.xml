@@ -52,6 +52,8 @@
     <tests.at-once>5</tests.at-once>
     <!-- A JVM of tests lives for a minute: the optimising compiler would take half of its processor time. -->
     <argLine>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC</argLine>
+    <!-- Hashing all dependencies takes seconds for each module, so the daily build makes only the command's bill of materials. -->
+    <sbom.skip>true</sbom.skip>
     <!-- -DskipTests leaves out both kinds of tests, -DskipITs only those that start servers. -->
     <skipTests>false</skipTests>
     <skipITs>${skipTests}</skipITs>
@@ -519,6 +521,9 @@
         <groupId>org.cyclonedx</groupId>
         <artifactId>cyclonedx-maven-plugin</artifactId>
         <version>2.9.3</version>
+        <configuration>
+          <skip>${sbom.skip}</skip>
+        </configuration>
         <executions>
           <execution>
             <id>bill-of-materials</id>
@@ -591,8 +596,8 @@
       </build>
     </profile>
     <profile>
-      <!-- What is built without tests is built to be used: with sources and Javadoc, and without a look at its format.
-           The launcher stops before both (at package), and `mvn verify` never pays for them. -->
+      <!-- What is built without tests is built to be used: with sources, Javadoc and bills of materials, and without a look at its format.
+           The launcher leaves these out, and `mvn verify` never pays for them. -->
       <id>to-be-used</id>
       <activation>
         <property>
@@ -602,6 +607,7 @@
       </activation>
       <properties>
         <spotless.check.skip>true</spotless.check.skip>
+        <sbom.skip>false</sbom.skip>
       </properties>
       <build>
         <plugins>
@@ -619,6 +625,9 @@
     <profile>
       <!-- see lockstep-bom/pom.xml -->
       <id>release</id>
+      <properties>
+        <sbom.skip>false</sbom.skip>
+      </properties>
       <build>
         <plugins>
           <plugin>

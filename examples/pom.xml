@@ -15,6 +15,7 @@
     <module.name>dev.lockstep.examples</module.name>
     <!-- not published -->
     <maven.javadoc.skip>true</maven.javadoc.skip>
+    <sbom.skip>true</sbom.skip>
   </properties>
 
   <dependencies>

@@ -15,6 +15,7 @@
     <module.name>dev.lockstep.bench</module.name>
     <!-- not published -->
     <maven.javadoc.skip>true</maven.javadoc.skip>
+    <sbom.skip>true</sbom.skip>
   </properties>
 
   <dependencies>

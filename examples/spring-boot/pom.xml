@@ -17,6 +17,7 @@
     <spring-boot.version>4.1.1</spring-boot.version>
     <!-- not published -->
     <maven.javadoc.skip>true</maven.javadoc.skip>
+    <sbom.skip>true</sbom.skip>
   </properties>
 
   <dependencyManagement>

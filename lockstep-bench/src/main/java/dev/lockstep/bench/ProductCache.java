@@ -5,6 +5,7 @@ import dev.lockstep.readthrough.CacheSpec;
 import dev.lockstep.readthrough.CachedDatabase;
 import dev.lockstep.readthrough.ReadThrough;
 import dev.lockstep.readthrough.ValueCodec;
+import io.lettuce.core.SetArgs;
 import io.lettuce.core.cluster.api.async.RedisClusterAsyncCommands;
 import io.lettuce.core.cluster.api.sync.RedisClusterCommands;
 import java.sql.SQLException;
@@ -58,7 +59,7 @@ record ProductCache(String name, Read read, Write write) {
                 return known;
             }
             String loaded = products.load(id);
-            later.setex(prefix + id, 3600, loaded);
+            later.set(prefix + id, loaded, SetArgs.Builder.ex(3600));
             return loaded;
         };
         return new ProductCache("cache-aside, through " + client, read, id -> {
