@@ -52,6 +52,8 @@
     <tests.at-once>5</tests.at-once>
     <!-- A JVM of tests lives for a minute: the optimising compiler would take half of its processor time. -->
     <argLine>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC</argLine>
+    <!-- Of the jars that bundle their dependencies. -->
+    <main.class>dev.lockstep.cli.Main</main.class>
     <!-- Hashing all dependencies takes seconds for each module, so the daily build makes only the command's bill of materials. -->
     <sbom.skip>true</sbom.skip>
     <!-- -DskipTests leaves out both kinds of tests, -DskipITs only those that start servers. -->
@@ -330,7 +332,7 @@
                   </transformer>
                   <transformer implementation="org.apache.maven.plugins.shade.resource.ManifestResourceTransformer">
                     <manifestEntries>
-                      <Main-Class>dev.lockstep.cli.Main</Main-Class>
+                      <Main-Class>${main.class}</Main-Class>
                       <Automatic-Module-Name>${module.name}</Automatic-Module-Name>
                       <Implementation-Title>Lockstep</Implementation-Title>
                       <Implementation-Version>${project.version}</Implementation-Version>
