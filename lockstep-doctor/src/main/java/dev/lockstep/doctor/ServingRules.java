@@ -28,6 +28,7 @@ final class ServingRules {
             Rule.of("memory-full", Set.of(INFO), ServingRules::memoryFull),
             Rule.of("nothing-to-evict", Set.of(INFO, SETTINGS), ServingRules::nothingToEvict),
             Rule.of("clients-full", Set.of(INFO, SETTINGS), ServingRules::clientsFull),
+            Rule.of("no-free-connection", Set.of(), ServingRules::lastConnectionTaken),
             Rule.of("open-to-all", Set.of(SETTINGS), ServingRules::openToAll),
             Rule.of("clocks-apart", Set.of(CLOCK), ServingRules::clocksApart));
 
@@ -172,6 +173,18 @@ final class ServingRules {
                                 + server.set("maxclients", String.valueOf(2 * most)));
             }
         });
+    }
+
+    /** The doctor needs two connections. With only one free, the server is reachable, and answers none of the doctor's questions. */
+    private static void lastConnectionTaken(Facts facts, Notes notes) {
+        facts.servers()
+                .filter(server -> server.node().reachable()
+                        && server.told().refused().values().stream().anyMatch(Silence::isFull))
+                .forEach(server -> notes.error(
+                        server.where(),
+                        "It refuses further connections: max number of clients reached",
+                        "Neither applications, nor replicas, nor sentinels can open a new connection",
+                        Silence.withoutFreeConnection(server)));
     }
 
     private static void openToAll(Facts facts, Notes notes) {

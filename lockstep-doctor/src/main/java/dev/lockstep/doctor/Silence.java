@@ -26,18 +26,24 @@ final class Silence {
                             server.line("SHUTDOWN NOSAVE"))
                     .toString());
         }
-        if (problem.contains("max number of clients")) {
-            return Optional.of(new Cure()
-                    .then("Stop one of the programs that hold its connections; on its machine, ss -tnp dport = :"
-                            + server.address().port()
-                            + " lists local ones. This waits a minute for a free connection, and doubles the limit until the"
-                            + " server restarts:")
-                    .then("for i in $(seq 60); do n=$(" + server.line("CONFIG GET maxclients")
-                            + " | grep -x '[0-9][0-9]*') && " + server.line("CONFIG SET maxclients $((2 * n))")
-                            + " | grep OK && break; sleep 1; done")
-                    .toString());
-        }
-        return Optional.empty();
+        return isFull(problem) ? Optional.of(withoutFreeConnection(server)) : Optional.empty();
+    }
+
+    /** Whether a server has refused a connection with these words because of its {@code maxclients}. */
+    static boolean isFull(String refusal) {
+        return refusal.contains("max number of clients");
+    }
+
+    static String withoutFreeConnection(Server server) {
+        return new Cure()
+                .then("Stop one of the programs that hold its connections; on its machine, ss -tnp dport = :"
+                        + server.address().port()
+                        + " lists local ones. This waits a minute for a free connection, and doubles the limit until the"
+                        + " server restarts:")
+                .then("for i in $(seq 60); do n=$(" + server.line("CONFIG GET maxclients")
+                        + " | grep -x '[0-9][0-9]*') && " + server.line("CONFIG SET maxclients $((2 * n))")
+                        + " | grep OK && break; sleep 1; done")
+                .toString();
     }
 
     /** The ways back to a primary for a shard whose primary does not serve; empty if none is known. */

@@ -217,6 +217,22 @@ class DecisionsIT extends InEachSetUp {
     }
 
     @Test
+    @SuppressWarnings("try") // the socket only holds a connection
+    void a_server_whose_last_connection_the_doctor_takes() throws IOException {
+        assumeFalse(setUp == SetUp.USER_AND_TLS, "a full server closes a TLS connection without a word");
+        try (LocalDeployment servers = start(LocalRedis.standalone())) {
+            LocalServer server = servers.primary();
+            try (Socket held = new Socket(server.host(), server.port())) {
+                server.command("CONFIG", "SET", "maxclients", "2");
+
+                shell.paste(cure(servers, "no-free-connection"));
+
+                assertThat(server.command("CONFIG", "GET", "maxclients")).isEqualTo(List.of("maxclients", "4"));
+            }
+        }
+    }
+
+    @Test
     void a_disk_that_takes_no_snapshot() throws IOException {
         try (LocalDeployment servers = start(LocalRedis.standalone().config("save", "3600 1"))) {
             LocalServer server = servers.primary();
