@@ -80,8 +80,7 @@ final class Shell {
                     .start();
             String out = new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8);
             int status = process.waitFor();
-            // Nodes that have not heard of the last change yet make a fix end with 1; the caller waits for their
-            // health.
+            // A fix exits with 1 while the nodes disagree. The caller then waits until they are healthy.
             if (!line.contains("--cluster fix") || !out.contains("Nodes don't agree")) {
                 assertThat(status).as(line + "\n" + out).isZero();
             }

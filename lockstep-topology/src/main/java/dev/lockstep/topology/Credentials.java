@@ -28,7 +28,7 @@ record Credentials(RedisCredentialsProvider provider, boolean isForeign) {
         }
     }
 
-    /** @param password null: none is sent */
+    /** @param password null if the client sends no password */
     static Credentials fixed(@Nullable String username, @Nullable String password) {
         return new Credentials(
                 password == null
@@ -51,12 +51,12 @@ record Credentials(RedisCredentialsProvider provider, boolean isForeign) {
         return new Credentials(provider, true);
     }
 
-    /** Whether open connections have to authenticate anew from time to time. */
+    /** Whether the provider keeps sending new credentials. Lettuce then logs in again on each open connection. */
     boolean areRenewed() {
         return provider.supportsStreaming();
     }
 
-    /** A provider that answers or fails before a connection times out, so that no server is blamed. */
+    /** A provider that answers or fails before the connection times out, so that the error names it and not the server. */
     RedisCredentialsProvider within(Duration connectTimeout) {
         return isForeign ? new Bounded(provider, connectTimeout.multipliedBy(9).dividedBy(10)) : provider;
     }

@@ -31,7 +31,7 @@ record Login(
         return password != null || asked != null;
     }
 
-    /** Whether open connections have to authenticate anew from time to time. */
+    /** Whether the provider keeps sending new credentials for open connections. */
     boolean isRenewed() {
         return asked != null && asked.areRenewed();
     }
