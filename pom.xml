@@ -381,38 +381,13 @@
               <arg>-Werror</arg>
             </compilerArgs>
           </configuration>
-          <executions>
-            <execution>
-              <id>default-compile</id>
-              <configuration>
-                <compilerArgs combine.children="append">
-                  <!-- what the Javadoc tool would refuse, found by each build -->
-                  <arg>-Xdoclint:all/protected,-missing</arg>
-                  <arg>-XDcompilePolicy=simple</arg>
-                  <arg>--should-stop=ifError=FLOW</arg>
-                  <arg>-Xplugin:ErrorProne -XepExcludedPaths:.*/generated-sources/.* -Xep:FutureReturnValueIgnored:OFF -Xep:MissingSummary:OFF -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true</arg>
-                </compilerArgs>
-                <annotationProcessorPaths>
-                  <path>
-                    <groupId>com.google.errorprone</groupId>
-                    <artifactId>error_prone_core</artifactId>
-                    <version>${errorprone.version}</version>
-                  </path>
-                  <path>
-                    <groupId>com.uber.nullaway</groupId>
-                    <artifactId>nullaway</artifactId>
-                    <version>${nullaway.version}</version>
-                  </path>
-                </annotationProcessorPaths>
-              </configuration>
-            </execution>
-          </executions>
         </plugin>
         <plugin>
           <groupId>org.apache.maven.plugins</groupId>
           <artifactId>maven-surefire-plugin</artifactId>
           <version>3.6.1</version>
           <configuration>
+            <forkCount>2</forkCount>
             <systemPropertyVariables>
               <lockstep.server-bin>${lockstep.server-bin}</lockstep.server-bin>
             </systemPropertyVariables>
@@ -555,19 +530,54 @@
             <removeUnusedImports />
           </java>
         </configuration>
-        <executions>
-          <execution>
-            <phase>verify</phase>
-            <goals>
-              <goal>check</goal>
-            </goals>
-          </execution>
-        </executions>
       </plugin>
     </plugins>
   </build>
 
   <profiles>
+    <profile>
+      <!-- The formatter, Error Prone and NullAway. They take longer than the compiler, so the other builds leave them out. -->
+      <id>lint</id>
+      <build>
+        <defaultGoal>compile spotless:check</defaultGoal>
+        <!-- Apart, because the compiler would skip the classes that another build has made. -->
+        <directory>${project.basedir}/target/lint</directory>
+        <pluginManagement>
+          <plugins>
+            <plugin>
+              <groupId>org.apache.maven.plugins</groupId>
+              <artifactId>maven-compiler-plugin</artifactId>
+              <executions>
+                <execution>
+                  <id>default-compile</id>
+                  <configuration>
+                    <compilerArgs combine.children="append">
+                      <!-- what the Javadoc tool would refuse -->
+                      <arg>-Xdoclint:all/protected,-missing</arg>
+                      <arg>-XDcompilePolicy=simple</arg>
+                      <arg>--should-stop=ifError=FLOW</arg>
+                      <arg>-Xplugin:ErrorProne -XepExcludedPaths:.*/generated-sources/.* -Xep:FutureReturnValueIgnored:OFF -Xep:MissingSummary:OFF -Xep:NullAway:ERROR -XepOpt:NullAway:OnlyNullMarked=true</arg>
+                    </compilerArgs>
+                    <annotationProcessorPaths>
+                      <path>
+                        <groupId>com.google.errorprone</groupId>
+                        <artifactId>error_prone_core</artifactId>
+                        <version>${errorprone.version}</version>
+                      </path>
+                      <path>
+                        <groupId>com.uber.nullaway</groupId>
+                        <artifactId>nullaway</artifactId>
+                        <version>${nullaway.version}</version>
+                      </path>
+                    </annotationProcessorPaths>
+                  </configuration>
+                </execution>
+              </executions>
+            </plugin>
+          </plugins>
+        </pluginManagement>
+      </build>
+    </profile>
     <profile>
       <id>long-tests</id>
       <properties>
@@ -598,7 +608,7 @@
       </build>
     </profile>
     <profile>
-      <!-- What is built without tests is built to be used: with sources, Javadoc and bills of materials, and without a look at its format.
+      <!-- What is built without tests is built to be used: with sources, Javadoc and bills of materials.
            The launcher leaves these out, and `mvn verify` never pays for them. -->
       <id>to-be-used</id>
       <activation>
@@ -608,7 +618,6 @@
         </property>
       </activation>
       <properties>
-        <spotless.check.skip>true</spotless.check.skip>
         <sbom.skip>false</sbom.skip>
       </properties>
       <build>
