@@ -11,9 +11,11 @@ import dev.lockstep.nearcache.NearCache;
 import dev.lockstep.nearcache.NearCacheSpec;
 import dev.lockstep.topology.Switchover;
 import java.time.Duration;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** What docs/guarantees.md says that a user of the servers must be allowed to do. */
+@Tag("long")
 class RightsIT {
 
     @Test

@@ -15,11 +15,13 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Whatever ends, and whichever process gets SIGKILL: 5 s later there is no server, no guardian and no folder. */
+@Tag("long")
 class LifetimeIT {
     private static final Duration PROMISE = Duration.ofSeconds(5);
 

@@ -12,8 +12,10 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.util.List;
 import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
+@Tag("long")
 class SentinelIT {
     /** A Sentinel that stood still for two seconds, as on a busy machine, does nothing for the next 30. */
     private static final Duration BOUND = Duration.ofSeconds(120);

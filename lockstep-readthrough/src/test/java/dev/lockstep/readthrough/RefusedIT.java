@@ -11,9 +11,11 @@ import dev.lockstep.local.LocalServer;
 import java.sql.SQLException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A cache whose user may not do in Redis what it needs. */
+@Tag("long")
 class RefusedIT {
 
     @Test

@@ -9,12 +9,14 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.reactivestreams.Publisher;
 import org.springframework.data.redis.core.ReactiveStringRedisTemplate;
 import reactor.core.publisher.Flux;
 
 /** What Spring Data composes for reactive applications on a Redis Cluster, of keys in several slots, is the same over Lockstep. */
+@Tag("long")
 class ReactiveAcrossSlotsIT {
 
     private static final Map<String, Function<ReactiveStringRedisTemplate, Publisher<?>>> COMMANDS =

@@ -9,10 +9,12 @@ import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.outlet.TargetStore;
 import java.nio.file.Path;
 import java.time.Duration;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** What becomes of keys that a target has before a copy begins. */
+@Tag("long")
 class ExistingIT {
 
     private static final Duration BOUND = Duration.ofSeconds(60);

@@ -8,11 +8,13 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** Keys that expire in the target while a copy that has been live stands still, and that the source has renewed. */
+@Tag("long")
 class LatenessIT {
 
     private static final Duration BOUND = Duration.ofSeconds(60);

@@ -19,6 +19,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** A copy does not fill its source's memory, and tells when a target evicts or a source cannot save. */
+@Tag("long")
 class MemoryAndDiskIT {
 
     private static final Duration BOUND = Duration.ofSeconds(60);
@@ -89,7 +90,6 @@ class MemoryAndDiskIT {
     }
 
     /** Only keys that expire are evicted, so all of the copy's own signs are still there. */
-    @Tag("long")
     @Test
     void evictionsWhileTheCopyWasStoppedAreNoticed() throws InterruptedException {
         try (LocalDeployment source = server().start();
@@ -111,7 +111,6 @@ class MemoryAndDiskIT {
         }
     }
 
-    @Tag("long")
     @Test
     void aSourceThatCannotSaveIsNamed() throws InterruptedException, IOException {
         try (LocalDeployment source =

@@ -9,10 +9,12 @@ import dev.lockstep.sync.internal.source.SourceSettings;
 import java.nio.file.Path;
 import java.time.Duration;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Sources with libraries of functions, and sources that stand still. */
+@Tag("long")
 class SourceTroubleIT {
 
     private static final Duration BOUND = Duration.ofSeconds(60);

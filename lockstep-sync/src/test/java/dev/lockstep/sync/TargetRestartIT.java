@@ -15,6 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** A server of a target cluster that is killed, and comes back with what it had saved some time before. */
+@Tag("long")
 class TargetRestartIT {
 
     private static final Duration BOUND = Duration.ofSeconds(60);
@@ -63,7 +64,6 @@ class TargetRestartIT {
         }
     }
 
-    @Tag("long")
     @Test
     void whatComesFromBeforeTheCopyIsCopiedAnew() throws InterruptedException {
         try (LocalDeployment source = LocalRedis.standalone().start();

@@ -15,6 +15,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
 /** Copies that may not be faster than asked for; how much slower is the machine's affair. */
+@Tag("long")
 class ThrottleIT {
 
     private static final Duration BOUND = Duration.ofSeconds(60);
@@ -59,7 +60,6 @@ class ThrottleIT {
     }
 
     /** The walk that puts true times of expiry in place has several pages, and the source goes on writing. */
-    @Tag("long")
     @ParameterizedTest
     @CsvSource({"500, 0", "0, 50000"})
     void aSlowCopyBecomesLive(int keysPerSecond, int bytesPerSecond) throws InterruptedException {

@@ -12,10 +12,12 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Whether a copy knows whose data the target holds, and never takes away what it should not. */
+@Tag("long")
 class WhoseDataIT {
 
     private static final Duration BOUND = Duration.ofSeconds(60);

@@ -15,6 +15,7 @@ import java.time.Duration;
 import java.util.Map;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -23,6 +24,7 @@ import org.slf4j.LoggerFactory;
 
 /** What a caller reads who got something wrong, by real servers. */
 @Execution(ExecutionMode.SAME_THREAD)
+@Tag("long")
 class ConnectProblemsIT {
 
     private static final Logger LOG = LoggerFactory.getLogger(ConnectProblemsIT.class);

@@ -15,11 +15,13 @@ import java.util.List;
 import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** Planned switchovers of real servers under real sentinels: done, refused, and failing halfway. */
+@Tag("long")
 class SentinelSwitchoverIT {
 
     private static final Logger LOG = LoggerFactory.getLogger(SentinelSwitchoverIT.class);

@@ -12,6 +12,7 @@ import java.time.Duration;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.extension.ExtendWith;
 import org.junit.jupiter.api.parallel.Execution;
@@ -26,6 +27,7 @@ import org.springframework.data.redis.RedisConnectionFailureException;
 /** What caches do while servers die and come back. */
 @Execution(ExecutionMode.SAME_THREAD)
 @ExtendWith(OutputCaptureExtension.class)
+@Tag("long")
 class CacheFaultsIT {
 
     @BeforeEach

@@ -16,6 +16,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import javax.sql.DataSource;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -44,6 +45,7 @@ import org.springframework.transaction.support.TransactionTemplate;
 
 /** What properties say of caches beside a database, and what is said if they cannot be had. */
 @Execution(ExecutionMode.SAME_THREAD)
+@Tag("long")
 class SettingsIT {
 
     private static final AtomicInteger DATABASES = new AtomicInteger();

@@ -12,11 +12,13 @@ import java.util.Random;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
 /** A primary that is written to without a pause, and its replica, which is its copy by nature. */
 @Timeout(300)
+@Tag("long")
 class VerifyLiveIT {
 
     private static final int KEYS = 3_000;

@@ -14,12 +14,14 @@ import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
  * The proof of the table: what clients did to a source, as the source tells it to its replicas, and carried out as the table
  * says, makes a target equal; and on the way there is no reply that the table takes for a divergence.
  */
+@Tag("long")
 class ReplicationStreamIT {
 
     private static final Pattern OFFSET = Pattern.compile("master_repl_offset:(\\d+)");

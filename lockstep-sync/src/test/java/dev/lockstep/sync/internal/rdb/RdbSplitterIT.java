@@ -23,6 +23,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -31,6 +32,7 @@ import org.slf4j.LoggerFactory;
  * A server's snapshot, cut up and restored in another server, which then holds the same. With {@code
  * -Dlockstep.target-bin=FILE} the other server is another one, and what it does not know is left out and logged.
  */
+@Tag("long")
 class RdbSplitterIT {
 
     private static final Logger LOG = LoggerFactory.getLogger(RdbSplitterIT.class);

@@ -22,6 +22,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** That all a real server replicates arrives in the spool, to the byte, whatever happens to the connection. */
+@Tag("long")
 class PsyncSourceIT {
 
     @TempDir
@@ -143,7 +144,6 @@ class PsyncSourceIT {
         }
     }
 
-    @Tag("long")
     @Test
     void aKilledProcessLeavesWhatIsSound() throws Exception {
         try (LocalDeployment servers = quick().start();

@@ -17,10 +17,12 @@ import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** That a source finds its way through failovers and histories, and that no deployment takes it for a replica of its own. */
+@Tag("long")
 class SourceInDeploymentsIT {
 
     @TempDir
