@@ -38,10 +38,10 @@ record CutOverFacts(
         if (cutOver) {
             output.line("The copy has ended, and its own keys are removed. Point the application to " + to + " now.");
             output.line("The source has taken no writes for " + time(pausedMillis) + ", and takes none for another "
-                    + time(heldMillis) + "; then it does again.");
+                    + time(heldMillis) + ". After that it accepts writes again.");
         } else {
             output.line("No cut-over: the source takes writes again (it took none for " + time(pausedMillis)
-                    + "), and the target is a copy as before, which the same command goes on with.");
+                    + "). The copy is unchanged, and the same command continues it.");
         }
     }
 

@@ -97,7 +97,7 @@ record DeploymentStatus(
      * One thing that is wrong.
      *
      * @param severity warn or error
-     * @param kind a word that stays the same, such as no-primary; docs/status.md lists them
+     * @param kind a word that stays the same, such as no-primary; docs/operate.md lists them
      * @param shard whose it is; null if that of none, or of several
      * @param server which server it is about; null if about none, or several
      * @param text for people, also without the other fields

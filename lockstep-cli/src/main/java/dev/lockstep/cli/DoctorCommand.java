@@ -20,13 +20,14 @@ import picocli.CommandLine.Parameters;
         abbreviateSynopsis = true,
         description = {
             "Looks for what will lose data, serve old data, or keep a failover from succeeding.",
-            "It reads only, and takes a few seconds. Each finding says what was seen, why it matters, and how to mend it."
+            "It reads only, and takes a few seconds. Each finding says what was seen, why it matters,"
+                    + " and how to fix it."
         },
         footer = {
             "",
-            "A user of the data nodes needs these rights for all of it:",
+            "A user of the data nodes needs these permissions for all checks:",
             "  " + Doctor.RIGHTS,
-            "What it may not ask is listed as not checked.",
+            "The doctor lists a check as not checked if the user lacks its permission.",
             "",
             "Exit code 3: there is a finding as bad as --fail-on says. Exit code 4: no server of a deployment answers.",
             "For the forms of a URI see: ${ROOT-COMMAND-NAME} status --help",
@@ -48,7 +49,8 @@ final class DoctorCommand implements Callable<Integer> {
     @Option(
             names = "--fail-on",
             paramLabel = "LEVEL",
-            description = "From which severity on the exit code is 3: note, warn or error; default error.",
+            description = "End with exit code 3 if a finding has at least this severity: note, warn or error. Default:"
+                    + " error.",
             order = 1)
     private Severity failOn = Severity.ERROR;
 

@@ -32,8 +32,8 @@ import picocli.CommandLine.Option;
         sortOptions = false,
         abbreviateSynopsis = true,
         description = {
-            "Starts servers, kills some of them under load, and checks whether Lockstep kept its promises. Plain Lettuce runs"
-                    + " beside it for comparison.",
+            "Starts servers, kills some of them under load, and checks whether Lockstep kept its"
+                    + " promises. Plain Lettuce runs on the same servers as a control.",
             "",
             "Without --seed, --duration or --faults the faults are always the same: a replica dies and returns, another one"
                     + " joins, in a cluster slots move, and the primary is killed. With one of these options the faults"

@@ -21,8 +21,8 @@ final class Secrets {
             names = "--password-file",
             paramLabel = "FILE",
             order = 12,
-            description =
-                    "File with the password of the data nodes on its first line. Only you may be able to change it.")
+            description = "File with the password of the data nodes on its first line. Other users must not be"
+                    + " able to change it.")
     private @Nullable Path passwordFile;
 
     @Option(
@@ -36,8 +36,8 @@ final class Secrets {
             names = "--sentinel-password-file",
             paramLabel = "FILE",
             order = 14,
-            description =
-                    "File with the password of the sentinels on its first line. Only you may be able to change it.")
+            description = "File with the password of the sentinels on its first line. Other users must not be"
+                    + " able to change it.")
     private @Nullable Path sentinelPasswordFile;
 
     /** Of the data nodes: as an option, else from a file, else from the environment as redis-cli takes it. */

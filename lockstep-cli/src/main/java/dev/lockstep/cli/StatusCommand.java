@@ -29,8 +29,9 @@ import picocli.CommandLine.Parameters;
             "  redis://host:6379",
             "  redis-sentinel://host:26379,host:26379#mymaster",
             "  redis-cluster://host:7000,host:7001",
-            "For TLS write rediss instead of redis. If the sentinels differ from the data nodes in that, add"
-                    + " sentinelTls=yes or sentinelTls=no as below. You can also write valkey instead of redis.",
+            "For TLS write rediss instead of redis. If only the sentinels or only the data nodes use"
+                    + " TLS, add sentinelTls=yes or sentinelTls=no as below. You can also write valkey instead of"
+                    + " redis.",
             "",
             "If the servers name each other by addresses that you cannot reach, translate these, with a comma before"
                     + " each further pair:",
@@ -68,9 +69,9 @@ final class StatusCommand implements Callable<Integer> {
     @Option(
             names = "--fail-on",
             paramLabel = "LEVEL",
-            description =
-                    "For monitoring: end with exit code 3 if something is wrong. With error, only if calls fail or no"
-                            + " failover is possible; with warn also if less is wrong, such as a dead replica.",
+            description = "For monitoring: end with exit code 3 if something is wrong. With error, only if"
+                    + " calls fail or no failover is possible; with warn also for smaller faults, such as"
+                    + " a dead replica.",
             order = 3)
     private @Nullable Severity failOn;
 

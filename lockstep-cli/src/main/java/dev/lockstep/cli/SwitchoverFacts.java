@@ -43,9 +43,9 @@ record SwitchoverFacts(
     void print(Output output) {
         output.line(shard + ": the primary is " + to + ", before: " + from);
         output.line("");
-        output.line("  nobody took writes for  " + writeGapMillis + " ms");
+        output.line("  writes were paused for  " + writeGapMillis + " ms");
         output.line("  acknowledged and lost   0 writes: when " + to + " took over, it had applied all that");
-        output.line("                          " + from + " had acknowledged before it took no more");
+        output.line("                          " + from + " had acknowledged before the pause");
         output.line(String.format(
                 Locale.ROOT,
                 "  history                 %.8s up to offset %,d, then %.8s",

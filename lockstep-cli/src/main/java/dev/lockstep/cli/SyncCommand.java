@@ -273,7 +273,8 @@ final class SyncCommand implements Callable<Integer> {
         } catch (TopologyException e) { // it is no failure to connect: the copy has been under way
             throw new SyncException(
                     "The two could not be compared: " + e.getMessage()
-                            + ". The source takes writes again, and the copy is what it was; start the cut-over again",
+                            + ". The source takes writes again, and the copy is unchanged; start the"
+                            + " cut-over again",
                     e);
         }
     }

@@ -37,7 +37,7 @@ class SwitchoverIT {
             assertThat(second).isNotEqualTo(first);
             assertThat(text.out())
                     .startsWith("mymaster: the primary is " + at(second) + ", before: " + at(first))
-                    .containsPattern("nobody took writes for +\\d+ ms")
+                    .containsPattern("writes were paused for +\\d+ ms")
                     .containsPattern("acknowledged and lost +0 writes")
                     .doesNotContain("s3cret", "note");
             assertThat(text.err())

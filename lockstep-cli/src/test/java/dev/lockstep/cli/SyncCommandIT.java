@@ -118,7 +118,7 @@ class SyncCommandIT {
             assertThat(run.code()).isEqualTo(1);
             assertThat(run.err()).contains("The source holds no key, but the target does. Nothing was removed");
             assertThat(full.primary().command("GET", "precious")).isEqualTo("1");
-            assertThat(Run.of(with(words, "--dry-run")).out()).contains("Are source and target exchanged?");
+            assertThat(Run.of(with(words, "--dry-run")).out()).contains("Did you swap source and target?");
 
             Run wanted = Run.of(with(words, "--existing", "replace"));
             assertThat(wanted.code()).isZero();
@@ -182,7 +182,7 @@ class SyncCommandIT {
             assertThat(refused.code()).isEqualTo(1);
             assertThat(refused.out()).isEmpty();
             assertThat(refused.err())
-                    .startsWith("lockstep: Another process keeps this target: process " + child.pid() + " on ");
+                    .startsWith("lockstep: Another process copies to this target: process " + child.pid() + " on ");
             assertThat(child.end("TERM")).isZero();
             assertThat(child.err()).isEmpty();
         }
@@ -273,7 +273,7 @@ class SyncCommandIT {
                             "\nEQUAL: ",
                             "Point the application to redis://127.0.0.1:"
                                     + other.primary().port())
-                    .endsWith("and takes none for another 10s; then it does again.\n");
+                    .endsWith("and takes none for another 10s. After that it accepts writes again.\n");
             assertThat(done.out() + differing.out()).doesNotContain("s3cret");
             assertThat(other.primary().command("DBSIZE"))
                     .isEqualTo(source.primary().command("DBSIZE"));

@@ -52,7 +52,7 @@ class UsageTest {
                       --json            Print one JSON object. With --watch, print one per line.
                       --fail-on=LEVEL   For monitoring: end with exit code 3 if something is
                                           wrong. With error, only if calls fail or no failover
-                                          is possible; with warn also if less is wrong, such as
+                                          is possible; with warn also for smaller faults, such as
                                           a dead replica.
                   -h, --help            Print this help.
                       --version         Print the version.
@@ -65,8 +65,8 @@ class UsageTest {
                   redis://host:6379
                   redis-sentinel://host:26379,host:26379#mymaster
                   redis-cluster://host:7000,host:7001
-                For TLS write rediss instead of redis. If the sentinels differ from the data
-                nodes in that, add sentinelTls=yes or sentinelTls=no as below. You can also
+                For TLS write rediss instead of redis. If only the sentinels or only the data
+                nodes use TLS, add sentinelTls=yes or sentinelTls=no as below. You can also
                 write valkey instead of redis.
 
                 If the servers name each other by addresses that you cannot reach, translate

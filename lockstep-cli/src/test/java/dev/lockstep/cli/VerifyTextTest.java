@@ -85,7 +85,7 @@ class VerifyTextTest {
         assertThat(out.toString())
                 .startsWith("DIFFERENT: ")
                 .contains(
-                        "\nNo cut-over: the source takes writes again (it took none for 1.5s), and the target is a copy");
+                        "\nNo cut-over: the source takes writes again (it took none for 1.5s). The copy is unchanged");
     }
 
     @Test

@@ -149,11 +149,11 @@ final class Call {
         if (!wouldEndItself(answering)) {
             return false;
         }
-        fail(
-                new RefusedException(
-                        name() + " was not sent: it blocks the thread that would bring its answer, and with it all"
-                                + " callers of this connection. It was called in a callback of an asynchronous call: go on with async()"
-                                + " there, such as by thenCompose, or hand the callback to a thread of its own, by thenApplyAsync"));
+        fail(new RefusedException(
+                name() + " was not sent: it blocks the thread that would bring its answer, and with it"
+                        + " all callers of this connection. It was called in a callback of an asynchronous"
+                        + " call: continue with async() there, such as by thenCompose, or hand the"
+                        + " callback to a thread of its own, by thenApplyAsync"));
         return true;
     }
 
@@ -289,7 +289,7 @@ final class Call {
     private RedisException unsent(String when, String trouble) {
         if (policy.consistency().level() == Consistency.Level.BOUNDED && traits.isRead()) {
             return new StaleReadException(name() + " was not answered " + when + ": " + trouble
-                    + ", so nothing tells how old the replicas' data is (" + policy.consistency() + ")");
+                    + ", so the age of the replicas' data is unknown (" + policy.consistency() + ")");
         }
         return new NoPrimaryException(name() + " was not sent: " + trouble + " " + when
                 + ". Nothing was executed: it is safe to call it again");

@@ -79,7 +79,7 @@ final class CommandPath {
         CommandTraits traits = CommandTraits.of(command);
         if (traits.refusal() != null) {
             throw new UnsupportedOperationException(
-                    command.getType() + " has no place on a shared view: " + traits.refusal());
+                    command.getType() + " is not allowed on a shared view: " + traits.refusal());
         }
         return traits;
     }

@@ -39,7 +39,7 @@ public final class Durability {
     public static Durability replicas(int n) {
         if (n < 1) {
             throw new IllegalArgumentException(
-                    "A write shall be held by " + n + " replicas; expected at least 1, or Durability.none()");
+                    "A write is to be held by " + n + " replicas; expected at least 1, or Durability.none()");
         }
         return new Durability(n, null);
     }

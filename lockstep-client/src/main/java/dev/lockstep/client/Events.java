@@ -56,8 +56,8 @@ final class Events {
         stats.forgotten.add(writes);
         if (first) {
             log.warn(
-                    "Shard {}: the journal of writes that are not on all replicas yet is full, and the oldest are forgotten:"
-                            + " should they be lost, they can be counted, but not named. {}",
+                    "Shard {}: the journal of unreplicated writes is full, so Lockstep forgets the"
+                            + " oldest. If they get lost, it can count them but not name their keys. {}",
                     shard,
                     why.get());
         }

@@ -227,7 +227,7 @@ final class GroupCommit {
         return new NotDurableException(
                 call.name() + " was executed " + how + ", before enough replicas held it (" + call.policy.durability()
                         + "): the present primary of shard " + shard.name()
-                        + " does not hold it, or cannot be shown to. Read the key, and write it again if it is gone",
+                        + " may not hold it. Read the key, and write it again if it is gone",
                 List.of(),
                 List.of(),
                 true);
@@ -235,8 +235,9 @@ final class GroupCommit {
 
     private RedisException untold(Call call) {
         return new OutcomeUnknownException(call.name() + " was executed by the primary of shard " + shard.name()
-                + ", which did not tell its replication offset afterwards: it was lost, or refuses INFO (grant the user"
-                + " +info). So nobody can say whether replicas hold it: read the key before repeating it");
+                + ", which did not report its replication offset afterwards: it went away, or refuses INFO"
+                + " (grant the user +info). So Lockstep does not know whether replicas hold the write:"
+                + " read the key before repeating it");
     }
 
     /** What is known of a write whose time is up. */

@@ -53,7 +53,7 @@ public record LostWrites(String shard, String history, List<Write> writes, long 
                 String.join(", ", writes.stream().limit(5).map(Write::keyText).toList());
         String listed = writes.size() + " writes lost in shard " + shard
                 + (writes.isEmpty() ? "" : " (" + keys + (writes.size() > 5 ? ", …" : "") + ")")
-                + (forgotten == 0 ? "" : ", and " + forgotten + " that nothing is known of");
+                + (forgotten == 0 ? "" : ", and " + forgotten + " whose keys are unknown");
         return confirmedToo
                 ? listed + "; and any that all its replicas had held may be lost too: a server came back with less"
                 : listed;

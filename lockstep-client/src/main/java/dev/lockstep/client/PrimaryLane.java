@@ -121,8 +121,9 @@ final class PrimaryLane {
     private boolean sendOn(NodeLink to, Call call) {
         String begunOn = call.boundTo;
         if (begunOn != null && !begunOn.equals(to.identity.runId())) {
-            String why = call.name() + " was not sent: its cursor belongs to a former primary and says nothing to the"
-                    + " present one, " + to.address + ". Begin the iteration again";
+            String why = call.name()
+                    + " was not sent: its cursor belongs to a former primary and is not valid on the present one, "
+                    + to.address + ". Begin the iteration again";
             shard.later(0, () -> call.fail(new NotSentException(why))); // callers' code never runs under the lock
             return true;
         }
@@ -336,7 +337,7 @@ final class PrimaryLane {
                         && state == State.SILENT
                         && forNanos > HALF_OPEN_AFTER
                         && (evacuations > 0 || shard.answersProbes(from.address))) {
-                    log.info("{} does not answer since {}: giving this connection up", from, Call.text(forNanos));
+                    log.info("{} has not answered for {}; closing this connection", from, Call.text(forNanos));
                     retire(from, 0);
                 }
                 return;

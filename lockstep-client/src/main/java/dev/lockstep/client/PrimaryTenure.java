@@ -282,8 +282,8 @@ final class PrimaryTenure implements NodeLink.Traffic, Attempt.Own {
         if (!refusalLogged) {
             refusalLogged = true;
             log.warn(
-                    "{} does not tell its replication offset ({}): reads go to the primary, and rollbacks are reported at"
-                            + " every failover. Grant the user +info",
+                    "{} does not report its replication offset ({}): reads go to the primary, and"
+                            + " rollbacks are reported at every failover. Grant the user +info",
                     link,
                     attempt.error());
         }

@@ -193,12 +193,11 @@ final class PubSubs {
                     events.spread(routes.all(), following.shard);
                 }
                 if (!isClosed(following) && !following.beat(now)) {
-                    log.info(
-                            "The connection for messages to {} has gone silent, and is made anew", following.address());
+                    log.info("The connection for messages to {} has gone silent; reconnecting", following.address());
                     endpoint(following).disconnect();
                 }
             } catch (RuntimeException e) { // it may be closed at this moment; the others are looked at all the same
-                log.debug("A connection for messages could not be looked at", e);
+                log.debug("A connection for messages could not be checked", e);
             }
         }
     }

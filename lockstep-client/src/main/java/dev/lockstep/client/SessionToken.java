@@ -53,7 +53,7 @@ public final class SessionToken {
 
     private static IllegalArgumentException malformed(String expected) {
         return new IllegalArgumentException(
-                "This is no session token; expected a text that " + expected + ", as Session.token() gives it");
+                "This is not a session token; expected a text that " + expected + ", as Session.token() gives it");
     }
 
     Map<String, Position> seen() {

@@ -27,11 +27,12 @@ final class SettingsCheck {
             new Rule(
                     "repl-diskless-load",
                     "flush-before-load",
-                    "a replica whose copying breaks off is empty, and says that it is not. Set it to disabled or swapdb"),
+                    "a replica whose full copy breaks off is empty, but still reports its old offset."
+                            + " Set it to disabled or swapdb"),
             new Rule(
                     "replica-ignore-maxmemory",
                     "no",
-                    "a replica evicts keys that its primary has, and nothing tells which. Set it to yes"));
+                    "a replica evicts keys that its primary still has, and does not report which. Set it" + " to yes"));
 
     private final Events events;
     private final Set<String> asked = ConcurrentHashMap.newKeySet();

@@ -358,8 +358,9 @@ final class ShardRoute implements Way, GroupCommit.Scene, Era.Ground {
             floor.raise(call.bucket, seen, this);
         }
         if (call.policy.onRollback() == OnRollback.FAIL && call.traits.isRead() && floor.takeRollback()) {
-            call.fail(new StaleReadException("A failover of shard " + name + " took back writes that this session had"
-                    + " seen. The session goes on from what the new primary holds: read again what matters"));
+            call.fail(new StaleReadException("A failover of shard " + name
+                    + " took back writes that this session had seen. The session continues with the data of the"
+                    + " new primary: read again what you need"));
             return;
         }
         if (!call.traits.isRead() && attempt.error() == null) {

@@ -116,8 +116,8 @@ public final class TrackedReads<K, V> implements AutoCloseable {
         Consistency consistency = view.policy().consistency();
         if (consistency.level() == Consistency.Level.PRIMARY) {
             throw new IllegalArgumentException(
-                    "Values that are kept cannot be as fresh as Consistency.primary() promises:"
-                            + " the news of a write may come later than its answer. Use session(), replica(), or"
+                    "A near cache cannot be as fresh as Consistency.primary() promises: the invalidation"
+                            + " may arrive after the reply to a write. Use session(), replica(), or"
                             + " reading(Consistency.boundedStaleness(…))");
         }
         TrackedReads<K, V> reads = new TrackedReads<>(view, question, kept, lease, age);

@@ -50,7 +50,7 @@ final class TrackedTenure implements NodeLink.Traffic {
             batches.remove(this);
             ReplicationInfo info = PrimaryTenure.read(statement);
             if (info == null) {
-                lane.unusable(link, "it does not tell where it stands: " + statement.error());
+                lane.unusable(link, "it does not report its replication offset: " + statement.error());
                 reads.forEach(Read::elsewhere);
             } else {
                 judge(this, info, statement.sentAt, link);
@@ -87,7 +87,7 @@ final class TrackedTenure implements NodeLink.Traffic {
             answered = true;
             String error = ttl.error();
             if (error != null && error.startsWith("NOPERM")) {
-                lane.tell(link.address + " does not tell when keys expire (" + error + "): grant the user +pttl");
+                lane.tell(link.address + " does not report when keys expire (" + error + "): grant the user +pttl");
             } else if (millis instanceof Long number) {
                 ttlMillis = number;
             }
@@ -143,7 +143,7 @@ final class TrackedTenure implements NodeLink.Traffic {
                 return;
             }
         } catch (RuntimeException e) { // a bug, but nothing old must come of it
-            log.error("What has changed could not be told on, so everything may have", e);
+            log.error("An invalidation could not be passed on, so the near cache drops all its values", e);
         }
         tracking.everythingChanged();
         trackers.lost();

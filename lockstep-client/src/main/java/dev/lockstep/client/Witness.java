@@ -77,7 +77,7 @@ public final class Witness<K, V> {
         Request request = Request.of(command);
         if (traits.blocks(request)) {
             throw new UnsupportedOperationException(command.getType()
-                    + " may wait at the server, where nobody can say in which history it ends: call it on a view");
+                    + " may block at the server, so the history in which it ends is unknown: call it on a" + " view");
         }
         int slot = routes.sharded() ? slot(command, request) : -1;
         if (routes.sharded() && slot < 0) {

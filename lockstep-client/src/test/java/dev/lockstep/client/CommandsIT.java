@@ -188,7 +188,7 @@ class CommandsIT {
 
         assertThatThrownBy(shared::multi)
                 .isInstanceOf(UnsupportedOperationException.class)
-                .hasMessage("MULTI has no place on a shared view: it needs a connection of its own: use"
+                .hasMessage("MULTI is not allowed on a shared view: it needs a connection of its own: use"
                         + " Lockstep.exclusive()");
         assertThatThrownBy(() -> shared.watch("key")).hasMessageContaining("Lockstep.exclusive()");
         assertThatThrownBy(() -> shared.select(3)).hasMessageContaining("Lockstep.exclusive()");

@@ -45,6 +45,6 @@ class SessionTokenTest {
     void whatIsNoTokenIsRefusedWithWhatWasExpected(String text) {
         assertThatThrownBy(() -> SessionToken.parse(text))
                 .isInstanceOf(IllegalArgumentException.class)
-                .hasMessageStartingWith("This is no session token; expected a text that ");
+                .hasMessageStartingWith("This is not a session token; expected a text that ");
     }
 }

@@ -42,8 +42,8 @@ class UnsafeSettingsIT {
                             redis.dataNodes().stream().map(node -> node.port()).toList());
             assertThat(told.get(0))
                     .hasToString(told.get(0).node()
-                            + " has replica-ignore-maxmemory no: a replica evicts keys that its primary has, and nothing tells"
-                            + " which. Set it to yes");
+                            + " has replica-ignore-maxmemory no: a replica evicts keys that its primary"
+                            + " still has, and does not report which. Set it to yes");
             assertThat(cache.primary().sync().ping()).isEqualTo("PONG");
         }
     }

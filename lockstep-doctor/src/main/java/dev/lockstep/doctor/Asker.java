@@ -114,7 +114,7 @@ final class Asker {
         String refusal = refusal(failure);
         return refusal == null
                 ? text(failure)
-                : refusal.startsWith("NOPERM") ? "its user lacks the right " + question.right : refusal;
+                : refusal.startsWith("NOPERM") ? "its user lacks the permission " + question.right : refusal;
     }
 
     private static String text(Throwable failure) {

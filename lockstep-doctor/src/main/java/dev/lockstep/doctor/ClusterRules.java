@@ -86,7 +86,7 @@ final class ClusterRules {
         slots(
                 facts.slots().disputed(),
                 " names another owner than most nodes do for slots ",
-                "Applications are sent to and fro between nodes, and some write to a node that loses the slot",
+                "The nodes redirect applications to each other, and some write to a node that loses the" + " slot",
                 facts,
                 notes);
     }
@@ -125,8 +125,9 @@ final class ClusterRules {
                         node.where(),
                         "cluster-node-timeout is " + millis + " ms",
                         millis < SHORT_MILLIS
-                                ? "A slow command looks like a death: failovers that need not be, each of which may lose writes"
-                                : "For so long after a primary has died its slots are served by nobody",
+                                ? "A slow command looks like a dead node and causes a needless failover,"
+                                        + " which may lose writes"
+                                : "When a primary dies, no node serves its slots for that long",
                         node.set("cluster-node-timeout", "5000"));
             }
         });

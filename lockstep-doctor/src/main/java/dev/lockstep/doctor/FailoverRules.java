@@ -32,7 +32,7 @@ final class FailoverRules {
                 notes.warn(
                         primary.where(),
                         "primary " + primary.where() + " says that it is a replica",
-                        "Nobody takes writes until one of its shard is a primary",
+                        "The shard takes no writes until one of its nodes is a primary",
                         "Wait for the failover that is under way; if there is none, see the other findings");
             }
             if (!facts.problem().isEmpty() || hasJustTakenOver(shard)) {
@@ -75,7 +75,7 @@ final class FailoverRules {
                     notes.warn(
                             replica.where(),
                             "replica " + replica.where() + " follows another primary, " + info.primary(),
-                            "It serves that server's data, and they replace all data of " + shard.name()
+                            "It serves that server's data, which replaces all data of " + shard.name()
                                     + " if it takes over",
                             "This replaces its copy of " + info.primary() + ", which then has one replica fewer:\n"
                                     + Promotion.addressed(facts, Promotion.follow(replica, primary.address())));
@@ -115,7 +115,7 @@ final class FailoverRules {
                         cluster
                                 ? "every replica has cluster-replica-no-failover yes"
                                 : "every replica has replica-priority 0",
-                        "When its primary dies, nobody takes over",
+                        "When its primary dies, no replica takes over",
                         cluster
                                 ? first.set("cluster-replica-no-failover", "no")
                                 : first.set("replica-priority", "100"));
@@ -129,8 +129,8 @@ final class FailoverRules {
                 .forEach(replica -> notes.warn(
                         replica.where(),
                         "replica-read-only is no",
-                        "Who writes to it by mistake is told OK; nobody else sees the write, and it is gone after the next"
-                                + " full copy",
+                        "A client that writes to it by mistake gets OK. No other server has that write,"
+                                + " and the next full copy removes it",
                         replica.set("replica-read-only", "yes")));
     }
 

@@ -66,10 +66,7 @@ record KnownBug(Release mended, Severity severity, Predicate<Server> shows, bool
                     set("dual-channel-replication-enabled"),
                     "Full copies fail if hashes have fields that expire"),
             ofSentinels("Valkey", "9.1.1", "A sentinel may crash in a coordinated failover"),
-            ofSentinels(
-                    "Valkey",
-                    "9.0.1",
-                    "Where its user lacks the right +failover on the data nodes, no failover succeeds"),
+            ofSentinels("Valkey", "9.0.1", "If its user lacks +failover on the data nodes, no failover succeeds"),
             new KnownBug(
                     Release.parse("Valkey", "9.2.1"),
                     Severity.WARN,

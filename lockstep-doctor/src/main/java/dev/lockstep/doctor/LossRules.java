@@ -59,8 +59,8 @@ final class LossRules {
                 return;
             }
             String matters = "If it died now, the last " + Server.bytes(least)
-                    + " that it has written and confirmed would be lost at best";
-            String cure = "Write what must not be lost with Durability.replicas(1), or with WAIT";
+                    + " that it has acknowledged would be lost, or more";
+            String cure = "For writes that must not be lost, use Durability.replicas(1) or WAIT";
             if (soonest >= LATE_SECONDS) {
                 notes.warn(primary.where(), String.join("; ", replicas), matters, cure);
             } else {
@@ -77,7 +77,7 @@ final class LossRules {
                 continue;
             }
             String seen = "no replica of it is online";
-            String matters = "When it dies, nobody takes over, and what its disk does not hold is gone";
+            String matters = "When it dies, no replica takes over, and what its disk does not hold is gone";
             String line = facts.deployment().mode() == Deployment.Mode.CLUSTER
                     ? facts.cli().cluster("add-node NEW_HOST:6379 " + primary.address() + " --cluster-slave")
                     : facts.cli()
@@ -168,8 +168,8 @@ final class LossRules {
                 .forEach(primary -> notes.note(
                         primary.where(),
                         "min-replicas-to-write is 0",
-                        "Cut off from its replicas it goes on confirming writes, and all of them are lost when it is"
-                                + " replaced",
+                        "If it is cut off from its replicas, it still acknowledges writes, and all of"
+                                + " them are lost when it is replaced",
                         new Cure()
                                 .choice(
                                         "To refuse all writes whenever no replica is there",
@@ -222,7 +222,7 @@ final class LossRules {
                         "client-output-buffer-limit gives replicas " + Server.bytes(bytes) + ", and it writes "
                                 + Server.bytes(primary.written()) + " a second",
                         "A replica that copies everything for longer than " + bytes / Math.max(1, primary.written())
-                                + " s is thrown out, and begins again without end",
+                                + " s is disconnected, and starts again endlessly",
                         primary.set(
                                 "client-output-buffer-limit",
                                 "replica " + Server.megabytes(4 * ABSENCE_SECONDS * primary.written()) + " 0 0"));
@@ -238,7 +238,7 @@ final class LossRules {
                 notes.error(
                         server.where(),
                         "repl-timeout is " + timeout + " s, and replicas are pinged every " + ping + " s",
-                        "Whenever nothing is written for so long, replicas are taken for dead and have to connect again",
+                        "Whenever nothing is written for that long, replicas time out and have to" + " reconnect",
                         server.set("repl-timeout", String.valueOf(Math.max(60, 3 * ping))));
             }
         });

@@ -52,7 +52,7 @@ final class SamenessRules {
     private static String letIn(Copies shard, List<Fix> fixes) {
         Cure cure = new Cure();
         if (fixes.stream().anyMatch(fix -> fix.kind() == Fix.Kind.USERS)) {
-            cure.then("With this, whoever may log in at the primary may do so at its replicas:");
+            cure.then("After this, every user that can log in at the primary can log in at its replicas:");
         }
         for (Fix fix : fixes) {
             shard.all()
@@ -102,7 +102,8 @@ final class SamenessRules {
             if (!other.isEmpty()) {
                 notes.warn(
                         replica.where(),
-                        "it gives a user other rights than " + primary.where() + " does: " + String.join(", ", other),
+                        "it gives a user other permissions than " + primary.where() + " does: "
+                                + String.join(", ", other),
                         "When it becomes the primary, it may refuse calls that work now (NOPERM)",
                         copyUsers(other, primary, replica));
             }
@@ -111,7 +112,8 @@ final class SamenessRules {
 
     private static String copyUsers(List<String> users, Server primary, Server replica) {
         Cure cure = new Cure()
-                .then("This adds the primary's passwords, and replaces the user's rights by those at the primary:");
+                .then("This adds the primary's passwords, and replaces the user's permissions with those at"
+                        + " the primary:");
         users.forEach(user -> cure.then(replica.keepingUsers(
                 primary.equipment().copyUser(primary.cli(), user, primary.address(), replica.address()))));
         return cure.toString();

@@ -151,11 +151,11 @@ final class SentinelRules {
                 String grant = "ACL SETUSER " + RedisCli.quoted(user) + " '+sentinel|is-master-down-by-addr'";
                 notes.error(
                         sentinel.where(),
-                        "its user " + user + ", as whom the other sentinels call it, may not ask it for a vote",
+                        "its user " + user + ", which the other sentinels log in with, may not ask it for a vote",
                         "It counts as a voter and never votes. With too few votes no failover begins",
                         facts.cli().atSentinel(sentinel.address(), grant) + " && "
                                 + facts.cli().atSentinel(sentinel.address(), "SENTINEL FLUSHCONFIG")
-                                + "\nIf its users come from an aclfile, add the right there too");
+                                + "\nIf its users come from an aclfile, add the permission there too");
             }
         }
     }
@@ -199,7 +199,7 @@ final class SentinelRules {
                 notes.warn(
                         Place.SENTINELS,
                         "they differ in " + name + ": " + String.join(" and ", different),
-                        "Whether and when a failover begins depends on who notices first",
+                        "Whether and when a failover begins depends on which sentinel notices first",
                         facts.sentinels().stream()
                                 .filter(sentinel -> !sentinel.group().is(name, usual))
                                 .map(sentinel -> sentinel.set(name, usual))
@@ -228,14 +228,15 @@ final class SentinelRules {
                 notes.warn(
                         sentinel.where(),
                         seen,
-                        "For so long after the primary has died nobody takes over, and all writes wait or fail",
+                        "When the primary dies, no replica takes over for that long, and all writes wait" + " or fail",
                         cure);
             } else if (millis <= SLOW_TO_CONNECT_MILLIS) {
                 notes.warn(
                         sentinel.where(),
                         seen,
-                        "After a failover it may connect to the new primary only a second later, and take that for its death, as"
-                                + " a slow command or a full disk: a failover that need not be, which may lose writes",
+                        "After a failover it may connect to the new primary only a second later, and"
+                                + " think that it is down. A slow command or a full disk does the same. That"
+                                + " causes a needless failover, which may lose writes",
                         cure);
             }
         }

@@ -44,7 +44,7 @@ final class ServingRules {
                     Place.DEPLOYMENT,
                     facts.problem(),
                     matters,
-                    cures.isEmpty() ? "Mend what is named here; other findings may say why" : cures);
+                    cures.isEmpty() ? "Fix what is named here; other findings may say why" : cures);
             return;
         }
         for (Copies shard : facts.shards()) {
@@ -98,10 +98,11 @@ final class ServingRules {
                                         + silence(replica.node().problem())
                                         + LossRules.failingCopies(shard, replica),
                                 well
-                                        ? "Nobody here reads from it, or reaches it once it is the primary"
+                                        ? "Clients on this machine cannot read from it, or reach it once"
+                                                + " it is the primary"
                                         : "It can neither serve nor take over",
                                 well
-                                        ? "Have it announce an address that everybody reaches"
+                                        ? "Have it announce an address that all clients reach"
                                         : Silence.whileItRuns(replica)
                                                 .orElse(
                                                         "Start it, or see why it is not reached from here. If it runs, its log says why"));
@@ -169,7 +170,7 @@ final class ServingRules {
                         server.where(),
                         now + " of " + most + " connections are in use",
                         "Soon it takes no more: neither applications, nor replicas, nor sentinels",
-                        "Find who opens so many (client list), or:\n"
+                        "Find the clients that open so many (client list), or:\n"
                                 + server.set("maxclients", String.valueOf(2 * most)));
             }
         });
@@ -194,7 +195,7 @@ final class ServingRules {
                 .forEach(server -> notes.error(
                         server.where(),
                         "it serves clients that have not logged in, and protected-mode is no",
-                        "Whoever reaches its port reads, changes and deletes everything",
+                        "Any client that reaches its port can read, change and delete everything",
                         "Give all servers the same requirepass and masterauth, and bind them to an inner network"));
     }
 
@@ -211,7 +212,8 @@ final class ServingRules {
             notes.warn(
                     last.where(),
                     "its clock is " + apart + " ms ahead of that of " + first.where(),
-                    "Keys expire when the clock of whoever answers says so: after a failover earlier or later by this much",
+                    "Each server expires keys by its own clock, so after a failover they expire this"
+                            + " much earlier or later",
                     "Let chrony or ntpd set the clocks of all machines");
         }
     }

@@ -21,13 +21,13 @@ final class TlsRules {
     private static void certificateEnds(Facts facts, Notes notes) {
         facts.certificates().forEach((address, life) -> {
             Place where = where(facts, address);
-            String cure =
-                    "Renew it, and have the server read it, which interrupts nobody: CONFIG SET tls-cert-file FILE";
+            String cure = "Renew it, and have the server read it, which interrupts no client: CONFIG SET"
+                    + " tls-cert-file FILE";
             if (life.hasEnded()) {
                 notes.error(
                         where,
                         "its certificate has ended",
-                        "Whoever verifies it cannot connect: applications, and replicas and sentinels, too",
+                        "Applications, replicas and sentinels that verify it cannot connect",
                         cure);
             } else if (life.endsSoon()) {
                 long days = life.left().toDays();
@@ -35,7 +35,7 @@ final class TlsRules {
                         where,
                         "its certificate ends in "
                                 + (days > 0 ? days + " days" : life.left().toHours() + " hours"),
-                        "From then on nobody who verifies it can connect: applications, and replicas and sentinels, too",
+                        "From then on, applications, replicas and sentinels that verify it cannot connect",
                         cure);
             }
         });
@@ -69,7 +69,7 @@ final class TlsRules {
                                 + clear.stream()
                                         .map(server -> server.address().toString())
                                         .collect(Collectors.joining(", ")),
-                        "Applications write by TLS, and everything that they write goes on to the replicas in clear text",
+                        "Applications use TLS, but the primary sends their writes to the replicas in" + " clear text",
                         clear.get(0).set(setting, "yes")
                                 + (cluster ? "" : "; it then has to follow the TLS port of its primary"));
             }

@@ -5,26 +5,21 @@ public enum Anomaly {
     OWN_WRITE_NOT_READ("own write not read", "A session read an older value than it had itself written."),
     READ_WENT_BACK("read went back in time", "A session read an older value than it had already read."),
     STALENESS_EXCEEDED(
-            "staleness bound exceeded",
-            "A read missed a value that anyone had been confirmed longer before it than its bound allows."),
+            "staleness bound exceeded", "A read missed an acknowledged write that was older than the read's bound."),
     NEAR_CACHE_TOO_OLD(
-            "near-cache value too old",
-            "A near cache gave a value that missed one which anyone had been confirmed longer ago than its bound allows."),
+            "near-cache value too old", "A near cache missed an acknowledged write that was older than its bound."),
     ROLLBACK_NOT_REPORTED(
-            "rollback not reported", "A failover undid what a session had seen, and the session was not told."),
+            "rollback not reported", "A failover undid what a session had seen, and the client did not report it."),
     OLDER_VALUE_RETURNED(
             "older value returned", "The primary gave an older value than one confirmed before, and none was lost."),
     CONFIRMED_WRITE_LOST(
             "confirmed write lost",
-            "A write that all replicas held when it returned is gone at the end; or one that one replica held, although the primary alone had failed."),
-    LOST_IN_SWITCHOVER(
-            "lost in a switchover",
-            "An acknowledged write is gone that was made while the primary was replaced as planned."),
+            "A write is gone that all replicas had confirmed, or that one replica had confirmed although"
+                    + " only the primary failed."),
+    LOST_IN_SWITCHOVER("lost in a switchover", "A write that was acknowledged during a planned switchover is gone."),
     LOSS_NOT_REPORTED(
-            "loss not reported", "An acknowledged write is gone at the end, and the client has told of no such loss."),
-    LOSS_MADE_UP(
-            "loss made up",
-            "An acknowledged write was told to be lost that is there, and no primary had been replaced."),
+            "loss not reported", "An acknowledged write is gone at the end, and the client did not report the loss."),
+    LOSS_MADE_UP("loss made up", "The client reported a write as lost, but it is there and no primary was replaced."),
     APPLIED_TWICE("applied twice", "One call of INCR or RPUSH took effect more than once."),
     VALUE_OUT_OF_NOWHERE(
             "value out of nowhere",

@@ -72,7 +72,7 @@ public record CopyDrillSettings(
         for (CopyFault fault : faults) {
             DrillSettings.require(
                     fits(fault, source, target),
-                    fault.id() + " cannot be done to a copy from " + text(source) + " to " + text(target));
+                    fault.id() + " cannot be applied to a copy from " + text(source) + " to " + text(target));
         }
         faults = EnumSet.copyOf(faults);
     }

@@ -35,7 +35,7 @@ public record DatabaseDrillSettings(
                 duration.toSeconds() >= 10 && duration.toHours() <= 1,
                 "the duration of a drill of caches must be 10 s to 1 h; got " + DrillSettings.text(duration));
         for (FaultKind fault : faults) {
-            DrillSettings.require(fault.fits(topology), fault.id() + " cannot be done to a " + topology.id());
+            DrillSettings.require(fault.fits(topology), fault.id() + " cannot be applied to a " + topology.id());
         }
         faults = EnumSet.copyOf(faults);
     }

@@ -82,7 +82,7 @@ public record DrillSettings(
                 duration.toSeconds() >= 5 && duration.toHours() <= 1,
                 "the duration must be 5 s to 1 h; got " + text(duration));
         for (FaultKind fault : faults) {
-            require(fault.fits(topology), fault.id() + " cannot be done to a " + topology.id());
+            require(fault.fits(topology), fault.id() + " cannot be applied to a " + topology.id());
         }
         faults = EnumSet.copyOf(faults);
     }

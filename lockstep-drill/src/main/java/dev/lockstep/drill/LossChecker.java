@@ -50,13 +50,13 @@ final class LossChecker implements Checker {
                         Anomaly.LOSS_NOT_REPORTED,
                         gone.get(gone.size() - 1).returned(),
                         "Of " + key.name() + " " + gone.size() + " acknowledged writes are gone, and " + told
-                                + " were told to be lost"));
+                                + " were reported as lost"));
             }
             if (told > gone.size() && history.changes().isEmpty()) {
                 madeUp.add(new Violation(
                         Anomaly.LOSS_MADE_UP,
                         0,
-                        "Of " + key.name() + " " + told + " writes were told to be lost, and " + gone.size()
+                        "Of " + key.name() + " " + told + " writes were reported as lost, and " + gone.size()
                                 + " are gone, while no primary was replaced"));
             }
             acknowledged += writes.count();

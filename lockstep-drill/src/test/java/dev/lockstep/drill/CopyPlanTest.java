@@ -137,7 +137,7 @@ class CopyPlanTest {
                 .isThrownBy(() -> CopyDrillSettings.random(1)
                         .withFaults(EnumSet.of(CopyFault.MOVE_TARGET_SLOTS))
                         .between(null, STANDALONE))
-                .withMessage("move-target-slots cannot be done to a copy from anything to standalone");
+                .withMessage("move-target-slots cannot be applied to a copy from anything to standalone");
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> CopyFault.parse("kill-copier,earthquake"))
                 .withMessageContaining("Unknown fault 'earthquake' of a copy. Known are: all, usual, kill-copier,")

@@ -63,6 +63,6 @@ class DatabaseDrillSettingsTest {
                 .withMessage("the duration of a drill of caches must be 10 s to 1 h; got 5s");
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> brief(SENTINEL, 1).withFaults(Set.of(FaultKind.MOVE_SLOTS)))
-                .withMessage("move-slots cannot be done to a sentinel");
+                .withMessage("move-slots cannot be applied to a sentinel");
     }
 }

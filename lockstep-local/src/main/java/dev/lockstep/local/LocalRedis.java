@@ -345,7 +345,7 @@ public final class LocalRedis {
         int lastPort = port + shards * (1 + replicas) - 1;
         if (isCluster() && port > 0 && lastPort > 65_535) {
             throw new IllegalArgumentException(
-                    "The nodes would take the ports " + port + " to " + lastPort + "; the last port there is is 65535");
+                    "The nodes would take the ports " + port + " to " + lastPort + "; the highest port is 65535");
         }
         if (links && !System.getProperty("os.name").startsWith("Linux")) {
             throw new LocalRedisException("links(true) needs Linux, where every server can have an address of its own;"

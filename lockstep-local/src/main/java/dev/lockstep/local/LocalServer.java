@@ -105,9 +105,9 @@ public final class LocalServer {
                     this + " ended with " + started.exitCode() + " while it started:\n" + logTail(LAST_WORDS));
         }
         if (REFUSAL.matcher(answer.get()).matches()) {
-            throw new LocalRedisException(
-                    this + " refuses the user as whom it is asked: " + answer.get()
-                            + "\nIf its default user is off or has fewer rights, name another one with LocalRedis.user(name, password).");
+            throw new LocalRedisException(this + " refuses the user that asks it: " + answer.get()
+                    + "\nIf its default user is off or has fewer permissions, name another one"
+                    + " with LocalRedis.user(name, password).");
         }
         if (!ready) {
             throw new LocalRedisException(this + " did not answer PING with PONG within " + deadline.within()

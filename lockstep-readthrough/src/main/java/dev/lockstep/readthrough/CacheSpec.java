@@ -153,7 +153,7 @@ public final class CacheSpec<V> {
         }
         if (near != null && agreement == Agreement.NEVER_OLDER && near.lease.compareTo(Lease.LONGEST) > 0) {
             throw new IllegalArgumentException("The lease of the near cache is " + near.lease
-                    + ", for which every transaction would wait that changes the cache. Expected at most "
+                    + ", and every transaction that changes the cache would wait that long. Expected at" + " most "
                     + Lease.LONGEST
                     + ", or a cache that is " + Agreement.SOON_EQUAL.id());
         }

@@ -97,7 +97,8 @@ public final class Changes {
             }
             if (!writers.isEmpty() && !its.isBeside(writers.get(0))) {
                 throw new IllegalArgumentException("These caches are not all of one CachedDatabase: " + names(changed)
-                        + ". Expected those of the database whose transaction this is. Tell the others of their own");
+                        + ". Expected those of the database whose transaction this is. Report the other"
+                        + " caches in a transaction of their own database");
             }
             writers.add(its);
             cells.computeIfAbsent(cache.cells().lock(), any -> new ArrayList<>())

@@ -96,11 +96,11 @@ enum Database {
                     .append(' ')
                     .append(one.oldest);
         }
-        return new DatabaseException(
-                "This database is " + seen + ", of whose locks it is not known that they keep a cache"
-                        + " from being older than the database. Expected one of: " + known
-                        + ", or a newer one of these. Keep the"
-                        + " cached tables in one of them, or read without this cache.");
+        return new DatabaseException("This database is " + seen
+                + ". Lockstep does not know whether its locks can keep a cache from being older than the"
+                + " database. Expected one of: " + known
+                + ", or a newer one of these. Keep the"
+                + " cached tables in one of them, or read without this cache.");
     }
 
     /** An expression in SQL that is true on a server that accepts no writes, such as a replica. */

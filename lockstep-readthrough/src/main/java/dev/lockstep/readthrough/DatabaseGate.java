@@ -268,8 +268,8 @@ final class DatabaseGate implements Gate, AutoCloseable {
         return update(known -> {
             GateState away = GateDecision.away(known.gate(), slots, numbers.get());
             if (!away.equals(known.gate())) {
-                log.warn(
-                        "Redis cannot be reached: commits go on without it, and reads ask the database until it is back");
+                log.warn("Redis cannot be reached: commits continue without it, and reads ask the"
+                        + " database until it is back");
             }
             return away;
         });
@@ -357,10 +357,10 @@ final class DatabaseGate implements Gate, AutoCloseable {
         List<Sight> sights = sights();
         GateState next = GateDecision.of(known, sights, clock.getAsLong(), numbers.get());
         if (!next.equals(known.gate()) && contest.isOneTooMany(known.gate(), next, sights)) {
-            log.error(
-                    "Somebody else keeps a cache of this database in another Redis, so that both may show old values. All"
-                            + " processes whose caches use the same table lockstep_gate need the same Redis; give the others tables"
-                            + " of their own (another schema) if they cache other rows");
+            log.error("Another program keeps a cache of this database in another Redis, so both caches may"
+                    + " show old values. All processes whose caches use the same table lockstep_gate need"
+                    + " the same Redis; give the others tables of their own (another schema) if they cache"
+                    + " other rows");
         }
         return leases.kept(next);
     }
@@ -407,7 +407,7 @@ final class DatabaseGate implements Gate, AutoCloseable {
                 failed = false;
             } catch (SQLException | RuntimeException e) {
                 if (!failed && !closed) {
-                    log.warn("The gate cannot be read, so that reads go past the cache: {}", e.getMessage());
+                    log.warn("The table lockstep_gate cannot be read, so reads bypass the cache: {}", e.getMessage());
                     notice(); // the pool may have more connections that are dead, or lead to a demoted primary
                 }
                 failed = true;
@@ -435,7 +435,7 @@ final class DatabaseGate implements Gate, AutoCloseable {
             try {
                 update(known -> leases.ended(known.gate()));
             } catch (SQLException | RuntimeException e) {
-                log.debug("Writers go on to wait for near caches that are gone", e); // until the cache is made again
+                log.debug("Writers still wait for near caches that are gone", e); // until the cache is made again
             }
         }
         connection.close();

@@ -87,9 +87,9 @@ record GateState(List<Statement> statements, List<Lease> leases) {
                     && (fields[2].isEmpty() || Entry.isWord(fields[2]));
             int from = readable ? Integer.parseInt(fields[0]) : -1;
             if (from < next || from > SlotRange.ALL.last() || (next == 0 && from > 0)) {
-                throw new IllegalArgumentException(
-                        "The state of lockstep_gate cannot be read at \"" + part
-                                + "\". Set it to '' and add 1 to its version: the cache begins anew, and nothing old is shown.");
+                throw new IllegalArgumentException("The state of lockstep_gate cannot be read at \"" + part
+                        + "\". Set it to '' and add 1 to its version: the cache starts empty, and"
+                        + " shows nothing old.");
             }
             statements.add(new Statement(from, fields[1], fields[2]));
             next = from + 1;

@@ -251,7 +251,7 @@ final class Locks {
             }
             throw new DatabaseException(
                     Reason.OTHER,
-                    "The question whether a writer is under way is refused: " + Refusals.said(e)
+                    "The database refuses the query that looks for the locks of writers: " + Refusals.said(e)
                             + " Expected an answer, without which nothing can be kept. Let the connection pool's filters pass it.",
                     e);
         }

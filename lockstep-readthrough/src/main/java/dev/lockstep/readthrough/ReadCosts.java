@@ -26,8 +26,8 @@ final class ReadCosts {
         if (spec.mayBypass() && bypass.read(key.name(), began, clock.getAsLong(), missed, loadNanos)) {
             parts.warnings()
                     .once(
-                            "A key of the cache {} is changed or missed so often that the database answers sooner. Such keys go past"
-                                    + " the cache while that lasts",
+                            "A key of the cache {} is changed or missed so often that the database"
+                                    + " answers sooner. Such keys bypass the cache while that lasts",
                             parts.cells());
         }
     }

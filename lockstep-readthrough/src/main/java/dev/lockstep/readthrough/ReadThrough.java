@@ -165,9 +165,10 @@ public final class ReadThrough<K, V> {
     private void warnIfNeverOlder() {
         if (writer != null) {
             warnings.once(
-                    "changed() was called on the cache {}, which is never-older. That is right only after a change that was made"
-                            + " past the application. A transaction must call changing(connection, keys) before its commit, or old values"
-                            + " may stay until they expire",
+                    "changed() was called on the cache {}, which is never-older. That is right only"
+                            + " after a change that was made outside the application. A transaction must call"
+                            + " changing(connection, keys) before its commit, or old values may stay until they"
+                            + " expire",
                     cells);
         }
     }

@@ -92,10 +92,11 @@ final class Reads<K, V> {
             GateState state = costs.goesPast(text) ? null : gate.now();
             if (state != null && text.renamed() && !state.allowsRenamedKeys()) {
                 warnings.once(
-                        "Keys of the cache {} with sets, maps or decimals go past it, since processes of Lockstep's first release may"
-                                + " use its tables, and know these keys by other names. Once all of them are gone, drop the table"
-                                + " lockstep_alive if the database is MySQL or MariaDB, and run:"
-                                + " update lockstep_gate set state = '', version = version + 1",
+                        "Keys of the cache {} with sets, maps or decimals bypass it, since processes of"
+                                + " Lockstep's first release may use its tables, and know these keys by other"
+                                + " names. Once all of them are gone, drop the table lockstep_alive if the"
+                                + " database is MySQL or MariaDB, and run: update lockstep_gate set state = '',"
+                                + " version = version + 1",
                         cells);
                 state = null;
             }

@@ -38,7 +38,7 @@ final class Refusals {
         if (forbidden) {
             return new DatabaseException(
                     Reason.RIGHT_MISSING,
-                    "The user of this connection lacks a right: " + said(refusal)
+                    "The user of this connection lacks a permission: " + said(refusal)
                             + " Expected those that the last lines of " + database.migrationFile()
                             + " name. Grant them.",
                     refusal);

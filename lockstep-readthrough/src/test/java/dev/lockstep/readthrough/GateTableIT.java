@@ -197,7 +197,7 @@ class GateTableIT {
         try (Connection app = database.openAs(user)) {
             assertThatThrownBy(() -> gate.read(app))
                     .isInstanceOf(DatabaseException.class)
-                    .hasMessageContainingAll("lacks a right", "Grant them", database.kind.migrationFile());
+                    .hasMessageContainingAll("lacks a permission", "Grant them", database.kind.migrationFile());
             for (String line : database.kind.migration().split("\n", -1)) {
                 if (line.startsWith("-- grant ")) {
                     database.run(line.substring(3).replace("...", whom));
@@ -217,7 +217,7 @@ class GateTableIT {
             if (database.kind == Database.MYSQL) { // the others ask without it
                 database.run("revoke update on lockstep_lock from " + whom);
                 assertThatThrownBy(() -> locks.mustBeThere(app))
-                        .hasMessageContainingAll("lacks a right", "Grant them", database.kind.migrationFile());
+                        .hasMessageContainingAll("lacks a permission", "Grant them", database.kind.migrationFile());
             }
         } finally {
             if (database.kind == Database.POSTGRESQL) {

@@ -40,7 +40,8 @@ final class Arrival implements AutoCloseable {
             return true;
         } catch (RedisException e) {
             log.warn(
-                    "Redis does not answer yet. The application goes on, and listens for messages once it does: {}",
+                    "Redis does not answer yet. The application continues, and listens for messages once"
+                            + " it does: {}",
                     e.getMessage());
             whenThere();
             return false;

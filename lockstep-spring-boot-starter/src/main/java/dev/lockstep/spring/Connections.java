@@ -80,8 +80,9 @@ final class Connections {
             return view.bytes().exclusive();
         } catch (UnsupportedOperationException e) {
             throw new UnsupportedOperationException(
-                    "A Redis Cluster executes a transaction only on keys of one slot, and it is not known of which: call"
-                            + " watch(key) with one of them before multi(), and give all of them a common hash tag such as {user1}",
+                    "A Redis Cluster executes a transaction only on keys of one slot, and Lockstep does"
+                            + " not know which slot: call watch(key) with one of them before multi(), and give all"
+                            + " of them a common hash tag such as {user1}",
                     e);
         }
     }

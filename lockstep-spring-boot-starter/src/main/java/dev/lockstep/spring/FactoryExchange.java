@@ -46,9 +46,10 @@ final class FactoryExchange
         for (String name : beans.getBeanNamesForType(RedisConnectionFactory.class, false, false)) {
             if (beans.containsSingleton(name) && beans.getBean(name).getClass() == LettuceConnectionFactory.class) {
                 log.warn(
-                        "{} stays without Lockstep, and without its promises: it was registered as a finished object, or made by a"
-                                + " FactoryBean or for a BeanFactoryPostProcessor. Return it from a @Bean method, and let such a processor"
-                                + " ask for it later, by an ObjectProvider",
+                        "{} does not use Lockstep, and has none of its promises: it was registered as a"
+                                + " finished object, or made by a FactoryBean or for a BeanFactoryPostProcessor."
+                                + " Return it from a @Bean method, and let such a processor ask for it later, by"
+                                + " an ObjectProvider",
                         name);
             }
         }

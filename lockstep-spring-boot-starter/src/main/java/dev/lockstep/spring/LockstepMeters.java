@@ -39,7 +39,7 @@ final class LockstepMeters implements MeterBinder {
         counters.add("writes.lost", LockstepStats::writesLost, "Acknowledged writes that a failover took back");
         counters.add("keys.repaired", LockstepStats::keysRepaired, "Keys with lost writes that were removed");
         counters.add("failovers", LockstepStats::failovers, "Changes of a primary");
-        counters.add("rollbacks", LockstepStats::rollbacks, "Things seen that a failover took back");
+        counters.add("rollbacks", LockstepStats::rollbacks, "Times that a failover took back what a session had seen");
     }
 
     private record Counters(MeterRegistry registry, List<LockstepStats> stats) {

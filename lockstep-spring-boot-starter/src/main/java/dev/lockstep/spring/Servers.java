@@ -188,8 +188,8 @@ final class Servers {
     /** What an {@code SslBundle} has become. */
     private static SSLContext context(SslOptions options) {
         if (!ObjectUtils.isEmpty(options.getProtocols()) || !ObjectUtils.isEmpty(options.getCipherSuites())) {
-            log.warn(
-                    "The ciphers and protocols of the SSL bundle mean nothing to Lockstep: those that the JVM allows count");
+            log.warn("Lockstep ignores the ciphers and protocols of the SSL bundle, and uses those that"
+                    + " the JVM allows");
         }
         try {
             SslContext made = options.createSslContextBuilder().build();

@@ -44,8 +44,8 @@ final class UnreadProperties implements SmartInitializingSingleton {
         Set<String> unread = find();
         if (!unread.isEmpty()) {
             log.warn(
-                    "Nobody reads {}. If that is the name of a cache with a dot or a colon, it stands in brackets, as in"
-                            + " lockstep.near-cache.[shop.prices].entries",
+                    "Lockstep ignores {}. If that is the name of a cache with a dot or a colon, it"
+                            + " stands in brackets, as in lockstep.near-cache.[shop.prices].entries",
                     String.join(", ", unread));
         }
     }

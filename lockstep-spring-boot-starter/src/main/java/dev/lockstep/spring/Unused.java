@@ -49,7 +49,8 @@ final class Unused {
                 .toList();
         if (!set.isEmpty()) {
             log.info(
-                    "Lockstep has one connection per server and follows slots by itself; these mean nothing to it: {}",
+                    "Lockstep has one connection per server and follows slots by itself, so it ignores"
+                            + " these settings: {}",
                     String.join(", ", set));
         }
         String timeout = PREFIX + "timeout";

@@ -86,7 +86,7 @@ class FactoryExchangeIT {
         Applications.runner()
                 .withInitializer(context ->
                         context.getBeanFactory().registerSingleton("finished", new LettuceConnectionFactory(server())))
-                .run(application -> assertThat(log).contains("finished stays without Lockstep", "@Bean"));
+                .run(application -> assertThat(log).contains("finished does not use Lockstep", "@Bean"));
     }
 
     @Test
@@ -95,7 +95,7 @@ class FactoryExchangeIT {
                 .withPropertyValues("spring.data.redis.timeout=300ms")
                 .run(application -> assertThat(log)
                         .contains("does not end calls")
-                        .doesNotContain("options of Lettuce", "without Lockstep"));
+                        .doesNotContain("options of Lettuce", "does not use Lockstep"));
         var hasty = LettuceClientConfiguration.builder()
                 .commandTimeout(Duration.ofMillis(200))
                 .clientOptions(ClientOptions.builder()
@@ -153,7 +153,7 @@ class FactoryExchangeIT {
                         assertThatThrownBy(() -> values.get("request_rate_limiter"))
                                 .hasMessageContaining("timeout of 300 ms");
                         assertThatThrownBy(() -> values.get("cart")).hasMessageContaining("timeout of 1 s");
-                        assertThat(log).doesNotContain("Nobody reads");
+                        assertThat(log).doesNotContain("If that is the name of a cache");
                     });
         }
     }

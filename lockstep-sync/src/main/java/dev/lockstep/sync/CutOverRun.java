@@ -80,7 +80,8 @@ final class CutOverRun {
         lanes.throwFailure();
         checkUndisturbed(setbacks);
         if (missing(stands) != null) {
-            throw new SyncException("The copy ended before its end. The source takes writes again; start it again");
+            throw new SyncException(
+                    "The copy ended before the cut-over was done. The source takes writes again; start it again");
         }
         pause.checkNow();
         removeOwnKeys(pause, stands, proof);
@@ -94,8 +95,8 @@ final class CutOverRun {
             Replicated.by(outlets, context).await(context::now);
         } catch (Setback e) {
             throw new SyncException(
-                    "The target holds everything, but not beyond a failover: " + e.getMessage()
-                            + ". The source takes writes again, and the copy is what it was; try again",
+                    "The target holds everything, but a failover there could still lose some of it: " + e.getMessage()
+                            + ". The source takes writes again, and the copy is unchanged; try again",
                     e);
         }
     }
@@ -122,8 +123,8 @@ final class CutOverRun {
             throwFailure();
             if (context.now() - since > DRAIN.toNanos()) {
                 throw new SyncException(missing + " " + DRAIN.toSeconds()
-                        + " s after writes were paused. They are taken again, and the copy is what it was; try again when it"
-                        + " lags less");
+                        + " s after writes were paused. The source takes writes again, and the copy is"
+                        + " unchanged; try again when it lags less");
             }
             Thread.sleep(LOOK_MILLIS);
         }

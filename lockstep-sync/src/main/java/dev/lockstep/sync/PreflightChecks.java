@@ -131,8 +131,9 @@ final class PreflightChecks {
             lacking.removeAll(dispensable);
             if (!missed.isEmpty()) {
                 warn(
-                        place + String.join(", ", missed) + ": a key that comes to differ cannot be read by itself, and"
-                                + " all is copied anew instead",
+                        place + String.join(", ", missed)
+                                + ": a key that comes to differ cannot be read by itself, so sync makes a new full"
+                                + " copy instead",
                         grant(missed));
             }
             if (rights.absent().contains("psync")) {
@@ -152,8 +153,8 @@ final class PreflightChecks {
                 warn(
                         "At " + server.address() + " of the " + side + " it could not be found out whether " + user
                                 + " may call " + String.join(", ", rights.unknown()),
-                        "See the rights that the documents name, or, from Redis 7.0 on, grant +acl|dryrun and +acl|whoami and ask"
-                                + " again");
+                        "See docs/permissions.md, or, from Redis 7.0 on, grant +acl|dryrun and"
+                                + " +acl|whoami and ask again");
             }
         }
     }
@@ -210,8 +211,10 @@ final class PreflightChecks {
         if (source == null || target == null) {
             warn(
                     "It could not be found out in which form values are written by "
-                            + (source == null ? from.address() : to.address()) + ", so not whether all can cross",
-                    "Grant +function|dump and ask again. A value that cannot cross stops the copy, and is named");
+                            + (source == null ? from.address() : to.address())
+                            + ", so sync cannot say whether the target knows all types",
+                    "Grant +function|dump and ask again. The copy stops at a value that the target"
+                            + " cannot read, and names it");
             return;
         }
         List<String> refusals = RestoreStamp.refusals(source, target).stream()
@@ -270,7 +273,7 @@ final class PreflightChecks {
                         server.address() + " writes about " + mib(shareOfRate) + "/s, and its backlog of "
                                 + mib(backlog)
                                 + " holds that of " + backlog / Math.max(1, shareOfRate)
-                                + " s: who is away for longer needs a new full copy",
+                                + " s: after a longer interruption sync needs a new full copy",
                         "Set repl-backlog-size to at least " + mib(shareOfRate * SHORT_BACKLOG_SECONDS));
             }
             long limit = replicaLimit(server);
@@ -301,14 +304,14 @@ final class PreflightChecks {
 
     private void targetState() {
         if (seen.owner() != null) {
-            fail("Another process keeps this target: " + seen.owner(), "Stop that one first");
+            fail("Another process copies to this target: " + seen.owner(), "Stop that one first");
         }
         long there = keys(seen.targets()) - seen.held().ownKeys();
         boolean someOnly = !selection.keys().isAll();
         if (seen.held().copy()) {
             String objection = TargetPreparation.objection(seen.held().selection(), selection);
             if (objection == null) {
-                ok("The target holds this copy already, which is gone on with");
+                ok("The target holds this copy already, and sync continues it");
             } else {
                 fail(objection, TargetPreparation.ADVICE);
             }

@@ -79,7 +79,7 @@ final class PreflightRun {
             }
         } catch (Setback e) {
             // Whoever copies is more patient, and tells of it.
-            LOG.info("Not everything could be looked at before the copy: {}", e.getMessage());
+            LOG.info("A check before the copy failed: {}", e.getMessage());
         }
     }
 
@@ -126,12 +126,12 @@ final class PreflightRun {
                         Weight.FAILS,
                         "The source holds no key, but the target does: nothing will be removed, and the copy waits until the"
                                 + " source has one",
-                        "Are source and target exchanged? To have the target emptied, choose --existing replace"));
+                        "Did you swap source and target? To have the target emptied, choose --existing" + " replace"));
             }
             findings.addAll(spool(sources));
             return new Preflight(findings);
         } catch (Setback e) {
-            throw new SyncException("Not everything could be looked at: " + e.getMessage() + ". Try again", e);
+            throw new SyncException("A check failed: " + e.getMessage() + ". Try again", e);
         }
     }
 

@@ -56,7 +56,7 @@ final class SourceWatch implements AutoCloseable {
                 retire();
             }
         } catch (InterruptedException e) {
-            LOG.debug("Nobody looks after the lanes any more");
+            LOG.debug("Sync has stopped watching the shards of the source");
         } catch (RuntimeException e) {
             failure = e;
         }
@@ -94,9 +94,9 @@ final class SourceWatch implements AutoCloseable {
     }
 
     private void beginAnew(String why) throws InterruptedException {
-        LOG.warn("All source shards are copied anew: {}", why);
+        LOG.warn("All source shards get a new full copy: {}", why);
         lanes.close();
-        lanes.hindered("all is copied anew, since " + why);
+        lanes.hindered("a new full copy begins, since " + why);
         while (!isForgotten() || !isAtRest()) {
             Thread.sleep(LOOK_MILLIS);
         }
@@ -123,7 +123,7 @@ final class SourceWatch implements AutoCloseable {
                     SlotView view = nodes.view(shard.name()).slots();
                     if (!view.isAtRest() || !view.owned().equals(Slots.bits(shard.slots()))) {
                         lanes.hindered("slots of source shard " + shard.name()
-                                + " are moving; all is copied anew when they have come to rest");
+                                + " are moving; a new full copy begins when they have stopped");
                         return false;
                     }
                 }

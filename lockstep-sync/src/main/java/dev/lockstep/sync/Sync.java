@@ -187,8 +187,7 @@ public final class Sync implements AutoCloseable {
             }
             return here;
         } catch (Setback e) {
-            throw new SyncException(
-                    "Not everything could be looked at before the copy: " + e.getMessage() + ". Start again", e);
+            throw new SyncException("A check before the copy failed: " + e.getMessage() + ". Start again", e);
         }
     }
 

@@ -88,7 +88,7 @@ class PreflightIT {
     /** With the rights that the document names everything works, and without any of them the look before says so. */
     @Test
     void theRightsThatTheDocumentNamesAreNeededAndEnough() throws Exception {
-        List<String> rules = Files.readString(Path.of("..", "docs", "sync.md"))
+        List<String> rules = Files.readString(Path.of("..", "docs", "permissions.md"))
                 .lines()
                 .filter(line -> line.startsWith("ACL SETUSER copier "))
                 .toList();
@@ -189,11 +189,11 @@ class PreflightIT {
                 assertThat(texts(settings.preflight(), Preflight.Weight.FAILS))
                         .singleElement()
                         .asString()
-                        .startsWith("Another process keeps this target: process ")
+                        .startsWith("Another process copies to this target: process ")
                         .endsWith("Stop that one first");
             }
             assertThat(texts(settings.preflight(), Preflight.Weight.OK))
-                    .contains("The target holds this copy already, which is gone on with");
+                    .contains("The target holds this copy already, and sync continues it");
             assertThat(texts(settings.include("a*").preflight(), Preflight.Weight.FAILS))
                     .singleElement()
                     .asString()

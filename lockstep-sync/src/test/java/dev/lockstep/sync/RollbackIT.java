@@ -70,7 +70,7 @@ class RollbackIT {
         String jar = System.getProperty("lockstep.older-jar");
         if (jar.contains("471e93b")) {
             String line = "HDEL '" + TargetStore.RECORDS + "' source begun format";
-            assertThat(Path.of("../docs/sync.md"))
+            assertThat(Path.of("../docs/upgrade.md"))
                     .content(StandardCharsets.UTF_8)
                     .contains(line);
             target.primaries().get(0).command(line.replace("'", "").split(" ", -1));

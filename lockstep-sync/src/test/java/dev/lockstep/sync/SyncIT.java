@@ -181,7 +181,7 @@ class SyncIT {
             spool = other;
             assertThatThrownBy(() -> start(source, target))
                     .isInstanceOf(SyncException.class)
-                    .hasMessageContaining("Another process keeps this target: process "
+                    .hasMessageContaining("Another process copies to this target: process "
                             + ProcessHandle.current().pid());
         }
     }

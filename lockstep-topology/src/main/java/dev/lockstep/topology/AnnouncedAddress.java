@@ -28,9 +28,9 @@ final class AnnouncedAddress {
         boolean elsewhere =
                 node.address().isLoopback() && deployment.seeds().stream().noneMatch(NodeAddress::isLoopback);
         return elsewhere
-                ? node.explained(
-                        problem + ". The other servers name this address, which leads nowhere from here: let the"
-                                + " server announce one that clients reach, or add addressTranslation to the URI")
+                ? node.explained(problem
+                        + ". The other servers name this address, which cannot be reached from here: let"
+                        + " the server announce one that clients reach, or add addressTranslation to the" + " URI")
                 : node;
     }
 
@@ -57,6 +57,6 @@ final class AnnouncedAddress {
         return "is in step with its primary, but not reached from here at the address that it announces: " + why
                 + ". Add addressTranslation=" + announced + "=HOST:PORT to the URI, with the address by which you reach"
                 + " it, or set its " + (cluster ? "cluster" : "replica")
-                + "-announce-ip to an address that everybody reaches";
+                + "-announce-ip to an address that all clients reach";
     }
 }

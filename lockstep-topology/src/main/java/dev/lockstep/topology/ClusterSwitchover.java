@@ -30,8 +30,9 @@ final class ClusterSwitchover {
 
     private static final String MAYBE_LATER =
             "A replica that was only frozen may still take over by itself, without loss; see its log";
-    private static final String VOTES = "For replicas of the same primary the others vote once in twice the"
-            + " cluster-node-timeout: if that was the reason, try again later. ";
+    private static final String VOTES =
+            "The other primaries vote for replicas of one primary only once in twice the cluster-node-timeout."
+                    + " If that was the reason, try again later. ";
 
     private final SwitchoverRun run;
 
@@ -49,7 +50,7 @@ final class ClusterSwitchover {
             Node primary = shard.primary();
             if (primary == null || !primary.reachable()) {
                 throw SwitchoverException.refused("the primary of shard " + shard.name()
-                        + " does not answer; this is for a failover, not for a switchover");
+                        + " does not answer; that needs a failover, not a switchover");
             }
             NodeAddress target = wanted == null ? foremost(shard) : wanted;
             return handOver(shard.name(), primary.address(), target, others(shard, primary.address()), false);
@@ -94,7 +95,7 @@ final class ClusterSwitchover {
             }
         }
         throw SwitchoverException.refused(
-                wanted + " is no replica of the cluster; its replicas are " + replicas(shards));
+                wanted + " is not a replica of the cluster; its replicas are " + replicas(shards));
     }
 
     private static String replicas(List<Shard> shards) {
@@ -140,7 +141,7 @@ final class ClusterSwitchover {
         }
         String hidden = new FollowTrial(run.wires()).check(old, List.of(target), others);
         if (hidden != null) {
-            run.tell("Whether all can log in at " + target + " will only be seen afterwards, since " + hidden);
+            run.tell("Whether all nodes can log in at " + target + " will only be seen afterwards, since " + hidden);
         }
         if (!back) {
             new SuccessorCheck(run).check(old, List.of(target), others.size() - 1);
@@ -162,7 +163,7 @@ final class ClusterSwitchover {
         if (!done) {
             remarks.add(old + " has not yet said that it is a replica");
         }
-        run.tell(target + " is the primary; nobody took writes for " + gap.toMillis() + " ms at most");
+        run.tell(target + " is the primary; writes were paused for " + gap.toMillis() + " ms at most");
         Set<NodeAddress> rest = new TreeSet<>(others);
         rest.remove(target);
         Followers followers = new Followers(run, target, rest);
@@ -180,7 +181,8 @@ final class ClusterSwitchover {
             if (!back && !out.isEmpty()) {
                 throw new WayBack(run, old, target, out).take(() -> handOver(shard, target, old, others, true));
             }
-            remarks.add("After " + SETTLED.toSeconds() + " s not all have noticed: " + String.join("; ", missing));
+            remarks.add("After " + SETTLED.toSeconds() + " s some servers have not noticed yet: "
+                    + String.join("; ", missing));
         }
         Position cut = new Position(leads.position().history(), promoted.parentCut());
         return new Switchover(shard, old, target, gap, cut, promoted.position().history(), remarks);

@@ -168,7 +168,7 @@ record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, List<Node
         String cure =
                 "let the sentinels monitor the primary by an address that clients reach, or add addressTranslation";
         if (primary.isLoopback() && !sentinel.isLoopback()) {
-            return ". The sentinel " + sentinel + " names this address, and it leads nowhere from here, since "
+            return ". The sentinel " + sentinel + " names this address, and it cannot be reached from here, since "
                     + primary.place() + " is always the machine itself: " + cure + "=" + primary.place() + "="
                     + sentinel.place() + " to the URI";
         }

@@ -16,8 +16,8 @@ public record Electorate(int answering, int silent, int known) {
      * some such starts no majority is left, and no failover takes place any more. */
 
     private static final String RESET =
-            "SENTINEL RESET makes a sentinel forget them; it needs some seconds to find again who"
-                    + " lives, so reset one sentinel after the other, 30 s apart";
+            "SENTINEL RESET makes a sentinel forget them; it needs some seconds to find the living"
+                    + " servers again, so reset one sentinel after the other, 30 s apart";
 
     /** As the sentinels themselves tell it. */
     public static Electorate of(List<SentinelView> sentinels) {

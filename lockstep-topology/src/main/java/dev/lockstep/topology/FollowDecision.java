@@ -110,9 +110,8 @@ record FollowDecision(List<String> objections, List<NodeAddress> good, List<Fix>
         different.forEach(next -> fixes.add(new Fix(next, Kind.USERS, cli.copyUsers(primary, next))));
         for (NodeAddress node : wrong) {
             if (right == null) {
-                String task =
-                        "No server tells a password that " + primary + " accepts. Set masteruser and masterauth of "
-                                + node + " to a user that may run ping, replconf and psync there";
+                String task = "No server has a password that " + primary + " accepts. Set masteruser and masterauth of "
+                        + node + " to a user that may run ping, replconf and psync there";
                 fixes.add(new Fix(node, Kind.BY_HAND, task));
                 continue;
             }

@@ -93,7 +93,7 @@ final class Handover {
         Map.Entry<NodeAddress, ReplicationInfo> next = promoted(last);
         demote(next.getKey());
         Duration gap = Duration.ofNanos(run.now() - pausedAt);
-        run.tell(next.getKey() + " is the primary; nobody took writes for " + gap.toMillis() + " ms");
+        run.tell(next.getKey() + " is the primary; writes were paused for " + gap.toMillis() + " ms");
         return done(next.getKey(), next.getValue(), last, gap);
     }
 
@@ -121,7 +121,7 @@ final class Handover {
         old.ask("CLIENT", "PAUSE", Long.toString(PAUSE.toMillis()), "WRITE");
         ReplicationInfo info = run.replication(old.address());
         if (info.role() != Role.PRIMARY) {
-            throw failed(old + " is no primary any more; a failover came first");
+            throw failed(old + " is no longer a primary; a failover came first");
         }
         return info.position();
     }
@@ -237,7 +237,8 @@ final class Handover {
         NodeAddress announced = group.announced(next);
         RedisException failure = run.insist(DEMOTION, () -> follow(old, announced));
         if (failure != null) {
-            throw unfinished(next + " is the primary, but the old one could not be told: " + failure.getMessage());
+            throw unfinished(
+                    next + " is the primary, but the old one could not be made its replica: " + failure.getMessage());
         }
         undo.forgetLast();
         failure = run.insist(DEMOTION, () -> old.ask("CLIENT", "UNPAUSE"));
@@ -259,7 +260,7 @@ final class Handover {
                     true,
                     "The switchover lost writes: " + to + " is the primary, and its history left the old one at "
                             + cut.brief() + ", but writes were acknowledged up to " + last.brief()
-                            + ". It must have come back with less than it had when it was looked at");
+                            + ". It must have restarted with less data after it was checked");
         }
         if (decision.target() != null && !decision.target().equals(to)) {
             remarks.add("The sentinels chose " + to + " instead of " + decision.target() + "; it had all data as well");

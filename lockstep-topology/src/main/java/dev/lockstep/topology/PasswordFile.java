@@ -44,7 +44,7 @@ final class PasswordFile {
             String why = String.valueOf(e.getMessage());
             if (!why.equals(warned)) {
                 warned = why;
-                LOG.warn("{}. The password that it had before is used", why);
+                LOG.warn("{}. Lockstep keeps the previous password", why);
             }
         }
         return known();

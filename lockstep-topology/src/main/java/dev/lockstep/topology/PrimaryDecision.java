@@ -82,7 +82,7 @@ record PrimaryDecision(Belief belief, @Nullable String why) {
                     newest.epoch(),
                     evidence,
                     now,
-                    "the deployment was set up anew: other sentinels name another primary with other data");
+                    "the deployment was set up again: other sentinels name another primary with other" + " data");
         }
         boolean demoted = current != null && current.answersAsReplica();
         return new PrimaryDecision(demoted ? before.asDemoted() : before, null);

@@ -106,7 +106,7 @@ final class PrivateKeys {
                     e);
         } catch (GeneralSecurityException e) {
             throw new GeneralSecurityException(
-                    "its private key is not opened by the password of keyPassword or keyPasswordFile", e);
+                    "the password of keyPassword or keyPasswordFile does not open its private key", e);
         }
     }
 

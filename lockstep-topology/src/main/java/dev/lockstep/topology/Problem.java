@@ -113,8 +113,8 @@ record Problem(Kind kind, String text, boolean lasting) {
         } else if ("cluster".equals(mode) && !cluster) {
             text = "it is a node of a Redis Cluster; use redis-cluster:// for a cluster";
         } else if (cluster && mode != null && !mode.equals("cluster")) {
-            text = "it is no node of a Redis Cluster (its cluster support is disabled); use redis://host:port for a"
-                    + " single server or redis-sentinel://host:26379#name for sentinels";
+            text = "it is not a node of a Redis Cluster (its cluster support is disabled); use"
+                    + " redis://host:port for a single server or redis-sentinel://host:26379#name for sentinels";
         }
         return text == null ? null : new Problem(Kind.WRONG_SERVER, text, true);
     }

@@ -218,14 +218,14 @@ final class SentinelSwitchover {
         if (hidden != null && !trial.forbidden().isEmpty()) {
             Deployment deployment = run.watcher().deployment();
             throw SwitchoverException.refused(
-                    "whether all could log in at the next primary is not known, since " + hidden
-                            + ". These lines grant it, typed as a user who may change users",
+                    "it is not known whether all nodes could log in at the next primary, since " + hidden
+                            + ". To grant the permission, run these lines as a user who may change users",
                     trial.forbidden().stream()
                             .map(node -> RedisCli.grant(deployment, node, "+config|get"))
                             .toList());
         }
         if (hidden != null) {
-            run.tell("Whether all can log in at the next primary will only be seen afterwards, since " + hidden);
+            run.tell("Whether all nodes can log in at the next primary will only be seen afterwards, since " + hidden);
         }
     }
 
@@ -234,7 +234,7 @@ final class SentinelSwitchover {
         String user = Trials.userWithoutVote(sentinel, run.watcher().deployment());
         if (user != null) {
             run.tell(sentinel + " refuses its vote to the user " + user
-                    + ", so a failover after a death may never begin. lockstep doctor has the line that mends it");
+                    + ", so a failover after a death may never begin. lockstep doctor has the line that" + " fixes it");
         }
         String refusal = sentinel.refusal("SENTINEL", "FLUSHCONFIG");
         if (refusal != null && !refusal.startsWith("NOPERM")) {
@@ -342,7 +342,8 @@ final class SentinelSwitchover {
             if (between == null && !out.isEmpty()) {
                 throw new WayBack(run, done.from(), done.to(), out).take(() -> back(group, done.from(), followers));
             }
-            remarks.add("After " + SETTLED.toSeconds() + " s not all have noticed: " + String.join("; ", missing));
+            remarks.add("After " + SETTLED.toSeconds() + " s some servers have not noticed yet: "
+                    + String.join("; ", missing));
         }
     }
 

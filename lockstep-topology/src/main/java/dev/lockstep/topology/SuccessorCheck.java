@@ -43,8 +43,8 @@ final class SuccessorCheck {
         if (!objections.isEmpty()) {
             throw SwitchoverException.refused(
                     String.join("; ", objections)
-                            + ". These lines mend it until that server restarts; CONFIG REWRITE, or"
-                            + " ACL SAVE with an aclfile, keeps the change",
+                            + ". These lines fix it until that server restarts; CONFIG REWRITE, or ACL"
+                            + " SAVE with an aclfile, keeps the change",
                     lines);
         }
     }
@@ -99,7 +99,7 @@ final class SuccessorCheck {
                 .forEach(name -> differences.add("it lacks the module " + name));
         present.equipment
                 .usersWithOtherRightsAt(next.equipment)
-                .forEach(user -> differences.add("the user " + user + " has other rights"));
+                .forEach(user -> differences.add("the user " + user + " has other permissions"));
         for (String name : Equipment.SETTINGS) {
             String here = present.settings.get(name);
             String there = next.settings.get(name);

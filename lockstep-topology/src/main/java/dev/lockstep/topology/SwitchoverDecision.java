@@ -91,7 +91,7 @@ record SwitchoverDecision(
         if (info == null || info.role() != Role.PRIMARY) {
             throw SwitchoverException.refused("the primary " + group.primary() + " "
                     + (info == null ? "does not answer" : "says that it is a replica")
-                    + "; this is for a failover, not for a switchover");
+                    + "; that needs a failover, not a switchover");
         }
     }
 
@@ -103,7 +103,7 @@ record SwitchoverDecision(
                 .filter(replica ->
                         replica.equals(wanted) || group.announced(replica).equals(wanted))
                 .findFirst()
-                .orElseThrow(() -> SwitchoverException.refused(wanted + " is no replica of " + group.name()
+                .orElseThrow(() -> SwitchoverException.refused(wanted + " is not a replica of " + group.name()
                         + " that its sentinels know; they know " + group.replicas()));
         if (Integer.valueOf(0).equals(group.priority(target))) {
             throw SwitchoverException.refused(target + " has replica-priority 0, which says that it must never be"
@@ -162,10 +162,11 @@ record SwitchoverDecision(
             SentinelSight blind = group.blindTo(successor);
             if (blind != null) {
                 throw SwitchoverException.refused(
-                        before + "sentinel " + blind.address() + " takes replica " + successor + " for dead, though it"
-                                + " answers here, and would go on to do so when it is the primary. If the two reach each"
-                                + " other, the sentinel's login (auth-user, auth-pass) is good at the primary and not at"
-                                + " the replica, and this gives it the users of the primary",
+                        before + "sentinel " + blind.address() + " takes replica " + successor
+                                + " for dead, though it answers here, and would still do so after a switchover. If"
+                                + " the two reach each other, the sentinel's login (auth-user, auth-pass) works at"
+                                + " the primary but not at the replica. This gives the replica the users of the"
+                                + " primary",
                         List.of(group.cli().copyUsers(group.primary(), successor)));
             }
         }

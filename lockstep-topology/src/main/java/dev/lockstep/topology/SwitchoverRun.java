@@ -74,9 +74,10 @@ final class SwitchoverRun implements AutoCloseable {
             case SENTINEL -> new SentinelSwitchover(this).run(target);
             case CLUSTER -> new ClusterSwitchover(this).run(target);
             case STANDALONE ->
-                throw SwitchoverException.refused("redis:// names a server that nobody watches, so its clients would"
-                        + " not learn of another primary; give the sentinels (redis-sentinel://host:26379#name)"
-                        + " or a cluster (redis-cluster://host:port)");
+                throw SwitchoverException.refused(
+                        "redis:// names a server that no sentinel watches, so its clients would not learn of"
+                                + " another primary; give the sentinels (redis-sentinel://host:26379#name) or a cluster"
+                                + " (redis-cluster://host:port)");
         };
     }
 

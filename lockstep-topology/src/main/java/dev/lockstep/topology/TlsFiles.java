@@ -70,7 +70,7 @@ final class TlsFiles {
             try {
                 content = read();
             } catch (IllegalArgumentException e) {
-                LOG.warn("{}. What the files said before is used", e.getMessage());
+                LOG.warn("{}. Lockstep keeps the previous certificates and key", e.getMessage());
             }
         }
         return content;

@@ -283,9 +283,9 @@ public final class TopologyWatcher implements AutoCloseable {
             } catch (InterruptedException e) {
                 LOG.debug("Interrupted, which only close() does");
             } catch (RuntimeException e) {
-                LOG.warn("A turn of the topology loop failed; it goes on", e);
+                LOG.warn("A turn of the topology loop failed; the loop continues", e);
             } catch (Error e) {
-                LOG.error("The topology is not observed any more", e);
+                LOG.error("Lockstep has stopped watching the topology", e);
                 first.completeExceptionally(e);
                 throw e;
             }

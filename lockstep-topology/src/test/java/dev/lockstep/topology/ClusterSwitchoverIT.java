@@ -73,7 +73,7 @@ class ClusterSwitchoverIT {
             assertThat(failure(servers, at(old), line -> {}))
                     .hasMessageContaining("is the primary of its shard already");
             assertThat(failure(servers, new NodeAddress("127.0.0.1", 1), line -> {}))
-                    .hasMessageContaining("is no replica of the cluster");
+                    .hasMessageContaining("is not a replica of the cluster");
             target.kill();
             assertThat(failure(servers, at(target), line -> {}))
                     .hasMessageContainingAll(at(target).toString(), "nothing listens there");

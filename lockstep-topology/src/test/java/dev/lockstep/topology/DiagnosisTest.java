@@ -14,7 +14,7 @@ class DiagnosisTest {
         assertThat(Diagnosis.elsewhere(LOOPBACK, SENTINEL, true))
                 .contains(
                         "sentinel 10.77.0.1:26379 names this address",
-                        "leads nowhere from here",
+                        "cannot be reached from here",
                         "by an address that clients reach",
                         "addressTranslation=127.0.0.1=10.77.0.1 ")
                 .doesNotContain("try again");

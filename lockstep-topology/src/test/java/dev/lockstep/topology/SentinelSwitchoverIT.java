@@ -154,7 +154,7 @@ class SentinelSwitchoverIT {
         refuses(at(primary), at(primary) + " is the primary of mymaster already");
         refuses(
                 new NodeAddress("127.0.0.1", 1),
-                "127.0.0.1:1 is no replica",
+                "127.0.0.1:1 is not a replica",
                 at(replicas.get(0)).toString());
 
         replicas.get(0).command("CONFIG", "SET", "replica-priority", "0");

@@ -109,7 +109,7 @@ class SwitchoverDecisionTest {
     @Test
     void the_target_must_be_a_replica_that_may_be_primary() {
         refuses(A, "a:1 is the primary of mymaster already");
-        refuses(new NodeAddress("x", 1), "x:1 is no replica of mymaster", "b:1", "c:1");
+        refuses(new NodeAddress("x", 1), "x:1 is not a replica of mymaster", "b:1", "c:1");
         told.put(C, replica(1000, 0));
         refuses(C, "c:1 has replica-priority 0", "CONFIG SET replica-priority");
     }

@@ -105,7 +105,7 @@ class TlsFilesTest {
         refused("certFile=" + ec.certificate() + "&keyFile=" + ec.encrypted(), "is encrypted; give its password");
         refused(
                 "certFile=" + ec.certificate() + "&keyPassword=wr0ng&keyFile=" + ec.encrypted(),
-                "not opened by the password");
+                "does not open its private key");
     }
 
     private static void refused(String options, String... texts) {

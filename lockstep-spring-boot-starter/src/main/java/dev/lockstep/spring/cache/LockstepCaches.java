@@ -117,8 +117,9 @@ final class LockstepCaches extends RedisCacheManager implements AutoCloseable {
         LockstepCacheProperties.NearCache wanted = nearCaches.get(name);
         if (wanted != null && configuration.isTimeToIdleEnabled()) {
             log.warn(
-                    "lockstep.near-cache.{} means nothing: entries of this cache live for as long as they are read (time-to-idle), and"
-                            + " Redis would not hear of reads that this JVM answers",
+                    "lockstep.near-cache.{} has no effect: entries of this cache live for as long as"
+                            + " they are read (time-to-idle), and Redis would not hear of reads that this JVM"
+                            + " answers",
                     name);
             return null;
         }

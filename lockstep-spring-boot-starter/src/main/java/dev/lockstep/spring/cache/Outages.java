@@ -252,7 +252,8 @@ final class Outages implements AutoCloseable {
                 return;
             }
             log.warn(
-                    "What has changed while caches did without Redis cannot be removed there: old values may be seen",
+                    "Lockstep cannot remove the entries that changed while Redis was away, so readers"
+                            + " may get old values",
                     e);
             outage.giveUp();
         }

@@ -141,9 +141,10 @@ final class DatabaseCache implements Cache {
     private void willNotKeep() {
         if (cold.compareAndSet(false, true)) {
             log.info(
-                    "A value of the cache {} is loaded where others may not be shown it, and so is not kept: in a transaction that may"
-                            + " have written or have a snapshot, with READ UNCOMMITTED, or where JPA has entities already. Other calls"
-                            + " fill the cache, and so does a method with @Transactional(propagation = REQUIRES_NEW) within a transaction",
+                    "A value of the cache {} is not cached, since it may not be what is committed. It"
+                            + " was loaded in a transaction that may have written or have a snapshot, with READ"
+                            + " UNCOMMITTED, or where JPA has entities already. Other calls fill the cache, and so"
+                            + " does a method with @Transactional(propagation = REQUIRES_NEW) within a transaction",
                     name);
         }
     }
@@ -309,8 +310,9 @@ final class DatabaseCache implements Cache {
     void wasToldLate() {
         if (level() != LockstepDatabaseProperties.Level.SOON_EQUAL && late.compareAndSet(false, true)) {
             log.warn(
-                    "The cache {} was told of a change outside of the transaction that made it, so that others may have got the older"
-                            + " value for a moment after the commit. Change the database and the cache in one @Transactional method",
+                    "The cache {} was changed outside of the transaction that changed the database, so"
+                            + " other readers may have got the older value for a moment after the commit. Change"
+                            + " the database and the cache in one @Transactional method",
                     name);
         }
     }

@@ -86,7 +86,7 @@ final class DatabaseCaches implements NamedCaches, SmartInitializingSingleton, A
                     property(name, level) + ": " + e.getMessage() + (e.isTableMissing() ? MIGRATION : ""), e);
         } catch (SQLException e) {
             throw new DataAccessResourceFailureException(
-                    "The database beside which the cache " + name + " stands cannot be reached: " + e.getMessage(), e);
+                    "The database of the cache " + name + " cannot be reached: " + e.getMessage(), e);
         }
     }
 
@@ -122,8 +122,8 @@ final class DatabaseCaches implements NamedCaches, SmartInitializingSingleton, A
         CompletableFuture.runAsync(all::afterwards).whenComplete((done, failure) -> {
             if (failure != null) {
                 log.error(
-                        "Older entries of the cache {} were not removed. Start this process anew before others make the cache"
-                                + " never-older",
+                        "Older entries of the cache {} were not removed. Restart this process before"
+                                + " others make the cache never-older",
                         name,
                         failure);
             }

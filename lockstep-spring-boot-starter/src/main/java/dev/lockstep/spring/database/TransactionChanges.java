@@ -98,7 +98,7 @@ final class TransactionChanges implements TransactionSynchronization {
                     all.afterwards();
                 }
             } catch (RuntimeException e) {
-                log.error("Redis was not told of a commit: {} may show older values until they expire", all, e);
+                log.error("The eviction after a commit failed: {} may show older values until they expire", all, e);
             }
         });
         keys.forEach((cache, some) -> {

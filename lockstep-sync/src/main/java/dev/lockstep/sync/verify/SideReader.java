@@ -249,7 +249,7 @@ final class SideReader {
             return address + " answers " + refusal;
         }
         String next = refusal.startsWith("NOPERM")
-                ? "; grant the user +" + command + " and the right to read all keys (%R~*)"
+                ? "; grant the user +" + command + " and the permission to read all keys (%R~*)"
                 : "";
         throw new SyncException(
                 "The " + side + " cannot be read: " + address + " answers " + command + " with " + refusal + next);

@@ -117,7 +117,7 @@ public final class Verify {
      */
     public Verify patience(Duration patience) {
         if (patience.isNegative() || patience.isZero()) {
-            throw new IllegalArgumentException("The patience is longer than nothing; got " + patience);
+            throw new IllegalArgumentException("The patience must be more than zero; got " + patience);
         }
         settings = settings.withPatience(patience);
         return this;

@@ -226,7 +226,8 @@ final class VerifyRun implements AutoCloseable {
             return List.of(new Finding(
                     Kind.VALUE,
                     "type " + source.type()
-                            + " is compared by its serialised form, which differs: the value need not"));
+                            + " is compared by its serialised form, which differs; the values may still be"
+                            + " equal"));
         }
         if (suspect.kinds().isEmpty()) {
             return List.of(

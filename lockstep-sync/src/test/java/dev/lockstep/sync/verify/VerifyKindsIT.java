@@ -330,9 +330,9 @@ class VerifyKindsIT {
 
     @Test
     void theRightsThatTheDocumentNamesAreEnough() throws IOException, InterruptedException {
-        String document = Files.readString(Path.of("..", "docs", "verify.md"));
+        String document = Files.readString(Path.of("..", "docs", "permissions.md"));
         String rule = document.lines()
-                .filter(line -> line.startsWith("ACL SETUSER"))
+                .filter(line -> line.startsWith("ACL SETUSER reader "))
                 .findFirst()
                 .orElseThrow();
         String port = ":" + single.primary().port();

@@ -90,7 +90,7 @@ public final class CrossSlots {
                 change(functions, outlet);
             }
         } else {
-            throw new IllegalStateException("Nobody knows how to carry out " + effect);
+            throw new IllegalStateException("Sync cannot apply " + effect);
         }
     }
 

@@ -157,7 +157,7 @@ final class TransactionSender {
         }
         if (refusal != null) {
             throw new Obstacle(outlet.node() + " refused a command of the units up to offset " + transaction.end()
-                    + ": " + refusal.text() + ". Nothing was left out; mend the cause, and start again");
+                    + ": " + refusal.text() + ". Nothing was left out; fix the cause, and start again");
         }
         if (ending.trouble() != null) {
             throw new Divergence(

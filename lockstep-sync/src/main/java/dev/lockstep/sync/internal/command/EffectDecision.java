@@ -25,8 +25,8 @@ public final class EffectDecision {
         if (command == null) {
             return new Effect.Unsaid(
                     words,
-                    name(words) + " is not a command that is known to be sent to replicas, so nobody can"
-                            + " tell which keys it changes. If it is a module's, the copy has to do without that module");
+                    name(words) + " is not a command that is known to be sent to replicas, so sync cannot tell which"
+                            + " keys it changes. If it is a module's, the copy has to do without that module");
         }
         try {
             return of(command, words, database, target, now);
@@ -42,8 +42,8 @@ public final class EffectDecision {
         String instead = command.sentInstead();
         if (instead != null) {
             return new Effect.Refused(command.words() + " was sent as it is, where servers send " + instead
-                    + ". What it does elsewhere need not be what it did at the source. A script or a function: set"
-                    + " lua-replicate-commands to yes at the source. Then copy anew");
+                    + ". What it does elsewhere need not be what it did at the source. A script or a"
+                    + " function: set lua-replicate-commands to yes at the source. Then start a new full" + " copy");
         }
         return switch (command) {
             case PING, REPLCONF, OPINFO, SCRIPT_LOAD, SCRIPT_FLUSH, CLUSTER_SETSLOT -> new Effect.Nothing();
@@ -69,7 +69,8 @@ public final class EffectDecision {
         int other = Math.toIntExact(words.number(2));
         if (target.sharded() || Math.max(one, other) >= target.databases()) {
             return new Effect.Refused("SWAPDB exchanges the databases " + one + " and " + other
-                    + ", and the target cannot do that. Copy anew to one that has them, or one database only");
+                    + ", and the target cannot do that. Start a new full copy to one that has them, or one"
+                    + " database only");
         }
         return new Effect.SwapDatabases(words, one, other);
     }
@@ -101,7 +102,8 @@ public final class EffectDecision {
         if (command == ReplicatedCommand.SORT && target.sharded() && looksElsewhere(plain)) {
             return new Effect.Refused(
                     "SORT with BY or GET reads keys that it does not name, and a sharded target does not"
-                            + " do that. Copy anew, to a target that is not sharded if the source goes on with it");
+                            + " do that. Start a new full copy. If the source uses this command again, choose a"
+                            + " target that is not sharded");
         }
         if (!together) {
             return overSlots(command, plain, keys, target);
@@ -110,7 +112,7 @@ public final class EffectDecision {
         int other = otherDatabase(command, plain);
         if (other >= target.databases()) {
             return new Effect.Refused(command.words() + " to database " + other + ", and the target has "
-                    + target.databases() + ". Copy anew to a target that has it");
+                    + target.databases() + ". Start a new full copy to a target that has it");
         }
         if (other >= 0) {
             return new Effect.ToDatabase(one, other);
@@ -185,8 +187,9 @@ public final class EffectDecision {
     }
 
     private static Effect refusedOverSlots(String what) {
-        return new Effect.Refused(what + " has keys in several slots of the target. Copy anew, to a target that is not"
-                + " sharded if the source goes on with it");
+        return new Effect.Refused(
+                what + " has keys in several slots of the target. Start a new full copy. If the source uses this"
+                        + " command again, choose a target that is not sharded");
     }
 
     private static Effect relocation(Words plain, int[] keys, TargetShape target, boolean keepsSource) {

@@ -36,8 +36,8 @@ import org.jspecify.annotations.Nullable;
  * One of the commands that a server writes, or that it sends to its replicas: where its keys are, what becomes of it where
  * they lie in several slots, what its reply tells, and whether repeating it does harm.
  *
- * <p>What the reply and the repetition are of is its {@link PlainForm}. What is not listed here is not known, and a
- * copy stops at it.
+ * <p>Reply and repetition are those of its {@link PlainForm}. For a command that is not listed here, the copy reads the
+ * command's keys again from the source. It stops only if the source cannot name these keys.
  */
 public enum ReplicatedCommand {
 

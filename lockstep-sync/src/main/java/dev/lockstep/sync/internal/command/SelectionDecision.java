@@ -53,8 +53,9 @@ public final class SelectionDecision {
             return new Left(
                     null,
                     false,
-                    command.words() + " with " + words.count() + " words is not as it is known, so"
-                            + " nobody can tell which of its keys are copied. Is the source newer than this program?");
+                    command.words() + " with " + words.count()
+                            + " words is not as it is known, so sync cannot tell which of its keys are copied. Is"
+                            + " the source newer than this program?");
         }
     }
 
@@ -169,8 +170,8 @@ public final class SelectionDecision {
                 null,
                 false,
                 command.words() + " makes the key '" + KeyText.brief(key, 0, key.length)
-                        + "', which is copied, of what is not copied and so not known here. Copy what belongs together, or nothing"
-                        + " of it");
+                        + "', which is copied, from keys that are not copied. Copy what belongs together,"
+                        + " or nothing of it");
     }
 
     private static Left swap(Words words, Selection selection) {

@@ -72,7 +72,7 @@ public record ShardNumbers(
         }
         for (ShardRecord record : records) {
             if (!known.containsKey(record) && !record.slots().isEmpty()) {
-                return fresh(shards, "nobody knows the shard any more that had the slots " + text(record.slots()));
+                return fresh(shards, "the source has forgotten the shard that had the slots " + text(record.slots()));
             }
         }
         Map<Integer, Shard> numbered = new TreeMap<>();
@@ -140,7 +140,7 @@ public record ShardNumbers(
             }
             Integer owner = owner(numbered, slot);
             if (claims.size() > 1 && (owner == null || !claims.contains(owner))) {
-                return fresh(shards, "slot " + slot + " went from shard to shard while nobody looked");
+                return fresh(shards, "slot " + slot + " moved between shards while sync was not watching");
             }
             Integer its = claims.size() == 1 ? claims.get(0) : owner;
             if (its != null) {

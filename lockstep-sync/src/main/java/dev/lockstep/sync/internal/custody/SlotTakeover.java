@@ -221,7 +221,7 @@ public final class SlotTakeover {
         SlotView mine = mine();
         if (!mine.isAtRest()) {
             throw new Setback("slots of source shard " + custody.shard(lane)
-                    + " are moving; a full copy begins when they have come to rest");
+                    + " are moving; a full copy begins when they have stopped");
         }
         if (!mine.owned().equals(custody.slots(lane))) {
             throw new SourceMoved("source shard " + custody.shard(lane) + " owns other slots than before");

@@ -84,7 +84,7 @@ public record CopyMemory(
     private static int known(int format) {
         if (format > LATEST) {
             throw new Obstacle("The target's records of a copy have format " + format + "; this version knows up to "
-                    + LATEST + ". Go on with the newer version that has written them");
+                    + LATEST + ". Continue with the newer version that wrote them");
         }
         return format;
     }

@@ -44,8 +44,9 @@ public final class Evictions {
         for (ServerFacts server : servers()) {
             if (server.mayEvict() && server.number(COUNT) > 0) {
                 throw new Setback("error: " + server.address() + " of the target has evicted keys (maxmemory-policy "
-                        + server.text("maxmemory_policy") + "), so the copy is incomplete. Set maxmemory-policy to"
-                        + " noeviction there, and raise maxmemory; then the copy is made anew");
+                        + server.text("maxmemory_policy")
+                        + "), so the copy is incomplete. Set maxmemory-policy to noeviction there, and"
+                        + " raise maxmemory; then a new full copy begins");
             }
         }
     }

@@ -68,7 +68,7 @@ public final class Ownership {
             String other = Replies.text(node.ask(Words.of("GET", KEY)));
             long now = node.ask(Words.of("PTTL", KEY)) instanceof Reply.Count number ? number.value() : 0;
             if (now > left || now > LEASE_MILLIS) {
-                throw new Obstacle("Another process keeps this target: " + other + ". Stop that one first");
+                throw new Obstacle("Another process copies to this target: " + other + ". Stop that one first");
             }
             left = now;
             LockSupport.parkNanos(LOOK_AGAIN_NANOS);
@@ -91,7 +91,7 @@ public final class Ownership {
             }
         }
         if (!owner.equals(now)) {
-            lost = "This process keeps the target no more: " + (now == null ? "a later one" : now)
+            lost = "This process no longer copies to the target: " + (now == null ? "a later one" : now)
                     + " does, since this one stood still, or was cut off, for longer than its lease";
             check();
         }

@@ -85,7 +85,7 @@ public record ShardRecord(
     ShardRecord until(ShardRecord latest) {
         boolean isOlder = offset < latest.offset;
         if (copyId != latest.copyId || mends < latest.mends || (isOlder && !slots.equals(latest.slots))) {
-            throw new Divergence("a server of the target has come back with data that are too old to go on from");
+            throw new Divergence("a server of the target has come back with data that is too old to continue from");
         }
         ShardRecord earlier = isOlder ? this : latest;
         return earlier.copiedTo(Math.min(copiedTo, latest.copiedTo))

@@ -70,7 +70,7 @@ public final class Target {
         for (int slot = 0; slot < Slots.COUNT; slot++) {
             Shard shard = now.shardOf(slot);
             if (shard == null || shard.primary() == null) {
-                throw new Setback("nobody owns slot " + slot + " of the target");
+                throw new Setback("no shard owns slot " + slot + " of the target");
             }
             owners.add(shard.primary().address());
         }

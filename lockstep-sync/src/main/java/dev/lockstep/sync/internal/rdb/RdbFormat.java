@@ -31,9 +31,9 @@ public record RdbFormat(int version) {
     public static RdbFormat ofMagic(byte[] data, int from) {
         String magic = new String(data, from, MAGIC, ISO_8859_1);
         if (!magic.matches("REDIS[0-9]{4}|VALKEY[0-9]{3}")) {
-            throw new Obstacle(
-                    "The snapshot begins with '" + KeyText.brief(data, from, MAGIC)
-                            + "'; expected REDIS or VALKEY and a version. What arrived is no snapshot: check the source's address.");
+            throw new Obstacle("The snapshot begins with '" + KeyText.brief(data, from, MAGIC)
+                    + "'; expected REDIS or VALKEY and a version. What arrived is not a snapshot:"
+                    + " check the source's address.");
         }
         int version = Integer.parseInt(magic.replaceAll("[A-Z]", ""));
         // A later form may hold nothing but what is known: if it does not, the type is what stops the copy, and is

@@ -245,7 +245,7 @@ public final class Link {
             return false;
         }
         if (first == null) {
-            broken("it sent a reply that nobody had asked for");
+            broken("it sent a reply without a request");
             return false;
         }
         if (--first.missing == 0) {

@@ -103,7 +103,7 @@ public final class Replies {
     }
 
     private static String advice(Words command, Reply.Failure failure) {
-        return failure.is("NOPERM") ? "; grant its user the right to call " + command.name() : "";
+        return failure.is("NOPERM") ? "; grant its user the permission to call " + command.name() : "";
     }
 
     /** The bytes of a bulk; null for nothing. */

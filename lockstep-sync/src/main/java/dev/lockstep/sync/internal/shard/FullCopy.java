@@ -62,9 +62,9 @@ final class FullCopy {
             throw new Setback("the source was empty, and has keys now, which are asked for");
         }
         way.progress().sourceIsEmpty();
-        throw new Setback(
-                "the source holds no key, but the target does: nothing is removed, and this waits until the source has"
-                        + " one. Are source and target exchanged? To have the target emptied, start with --existing replace");
+        throw new Setback("the source holds no key, but the target does: nothing is removed, and this waits until"
+                + " the source has one. Did you swap source and target? To have the target emptied, start"
+                + " with --existing replace");
     }
 
     /**

@@ -146,7 +146,7 @@ public final class Inlet implements SourceListener, AutoCloseable {
     private void checkStopped() {
         String why = stopped;
         if (why != null) {
-            throw new Obstacle("The source is not received any more: " + why);
+            throw new Obstacle("Sync no longer receives from the source: " + why);
         }
     }
 

@@ -155,12 +155,13 @@ public final class ShardCopy implements Runnable {
         } catch (IOException e) {
             progress.ended(new Obstacle(
                     "The spool of source shard " + lane + " cannot be used: " + e.getMessage()
-                            + ". Mend it, or remove its folder, and start again; the source is asked for what is missing",
+                            + ". Repair it, or remove its folder, and start again; the source is asked for"
+                            + " what is missing",
                     e));
         } catch (RuntimeException e) {
             progress.ended(e);
         } catch (Error e) { // the memory may be used up; who waits has to know
-            progress.ended(new Obstacle("Source shard " + lane + " cannot be copied on: " + e, e));
+            progress.ended(new Obstacle("Source shard " + lane + " cannot be copied any further: " + e, e));
             throw e;
         }
     }
@@ -233,7 +234,7 @@ public final class ShardCopy implements Runnable {
         store.write(record.in(ShardRecord.Phase.DIVERGED));
         diverged.set(null);
         if (++divergences > MOST_DIVERGENCES) {
-            throw new Obstacle("Source shard " + lane + " was copied anew " + MOST_DIVERGENCES
+            throw new Obstacle("Source shard " + lane + " was copied from scratch " + MOST_DIVERGENCES
                     + " times, and differs again: " + why + ". Does somebody else write to the target?");
         }
         LOG.warn("Source shard {} is copied anew: {}", lane, why);

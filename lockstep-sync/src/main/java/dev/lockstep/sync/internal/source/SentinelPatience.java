@@ -65,7 +65,8 @@ final class SentinelPatience {
                 String why = String.valueOf(e.getMessage());
                 if (Stream.of("NOAUTH", "WRONGPASS", "NOPERM").anyMatch(why::contains)) {
                     throw new Obstacle("Sentinel " + sentinel
-                            + " does not tell after how long it would replace a primary whose writes are paused: " + why
+                            + " does not report after how long it would replace a primary whose writes are"
+                            + " paused: " + why
                             + ". Give the source's URI the user and password of the sentinels, and grant that user"
                             + " +sentinel|master and +sentinel|sentinels");
                 }

@@ -61,8 +61,8 @@ public final class SourceNodes implements AutoCloseable {
         List<Reply> told = Replies.elements(node.ask(Words.of("EXEC")));
         if (told.size() != 2) {
             throw new Obstacle("The primary of source shard " + shard
-                    + " does not answer CLUSTER NODES and INFO in a transaction. Grant the user of the source the rights"
-                    + " +multi, +exec, +info and +cluster|nodes");
+                    + " does not answer CLUSTER NODES and INFO in a transaction. Grant the user of the"
+                    + " source +multi, +exec, +info and +cluster|nodes");
         }
         try {
             SlotView slots = SlotView.parse(String.valueOf(Replies.text(told.get(0))));

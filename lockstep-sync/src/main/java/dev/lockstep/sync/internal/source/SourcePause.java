@@ -134,7 +134,7 @@ public final class SourcePause implements AutoCloseable {
                                 + ". Grant its user +client|pause and +client|unpause; a server before 6.2 cannot pause writes only");
             }
             if (paused.since != 0 && clock.getAsLong() - paused.since >= PAUSE_MILLIS * 1_000_000) {
-                throw new Setback(paused.probe.node() + " was not asked to go on pausing in time");
+                throw new Setback(paused.probe.node() + " did not get the renewal of its pause in time");
             }
             paused.since = now;
         }
@@ -148,7 +148,7 @@ public final class SourcePause implements AutoCloseable {
             Paused paused = nodes.get(i);
             Position position = Replies.ofPrimary(paused.probe.replies().awaitOrError(asked.get(i), STAND));
             if (position == null) {
-                throw new Setback(paused.probe.node() + " is no primary any more");
+                throw new Setback(paused.probe.node() + " is no longer a primary");
             }
             told.add(new Stand(paused.shard.name(), paused.probe.node(), position.history(), position.offset()));
         }
@@ -208,7 +208,7 @@ public final class SourcePause implements AutoCloseable {
 
     private static Obstacle calledOff(String why) {
         return new Obstacle("The source may have taken writes again: " + why
-                + ". The cut-over is called off, the copy is what it was; start it again");
+                + ". The cut-over is called off, and the copy is unchanged; start it again");
     }
 
     /**

@@ -90,7 +90,7 @@ public final class Spool implements AutoCloseable {
             }
         } catch (IOException e) {
             throw new Obstacle(
-                    "The spool folder " + folder + " cannot be used: " + e + ". Name another one, or mend this one.",
+                    "The spool folder " + folder + " cannot be used: " + e + ". Name another one, or repair this one.",
                     e);
         }
     }

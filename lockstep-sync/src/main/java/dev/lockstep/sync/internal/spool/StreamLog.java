@@ -212,9 +212,8 @@ final class StreamLog implements StreamBytes {
         do {
             String damage = at.advance(next);
             if (damage != null) {
-                throw new IOException(
-                        at.segment.file + " is damaged at offset " + next + ": " + damage
-                                + ". What follows has to be had from the source again: remove the spool and start a new full copy");
+                throw new IOException(at.segment.file + " is damaged at offset " + next + ": " + damage
+                        + ". The source has to send the rest again: remove the spool and start a" + " new full copy");
             }
             next += at.length();
         } while (!at.has(offset));

@@ -83,7 +83,7 @@ class ShardNumbersTest {
     void aShardThatIsGoneMayHaveDoneWhatNobodyHeardOf() {
         ShardNumbers numbers = ShardNumbers.of(
                 List.of(shard("a", slots(0, 19))), List.of(record(1, OLD, slots(0, 9)), record(2, OLD, slots(10, 19))));
-        assertThat(numbers.unknown()).contains("nobody knows the shard any more");
+        assertThat(numbers.unknown()).contains("the source has forgotten the shard");
         assertThat(numbers.shards()).containsOnlyKeys(1);
         ShardNumbers without = ShardNumbers.of(
                 List.of(shard("a", slots(0, 19))), List.of(record(1, OLD, slots(0, 19)), record(2, OLD)));

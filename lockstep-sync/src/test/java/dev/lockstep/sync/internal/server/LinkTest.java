@@ -42,7 +42,7 @@ class LinkTest {
             Link link = open(peer);
             assertThat(link.call(Words.of("PING")).join()).isEqualTo(new Reply.Status("PONG"));
             Received.until("the loss", () -> !lost.isEmpty());
-            assertThat(lost).singleElement().asString().contains("nobody had asked for");
+            assertThat(lost).singleElement().asString().contains("without a request");
         }
     }
 
