@@ -52,8 +52,8 @@ class UsageTest {
                       --json            Print one JSON object. With --watch, print one per line.
                       --fail-on=LEVEL   For monitoring: end with exit code 3 if something is
                                           wrong. With error, only if calls fail or no failover
-                                          is possible; with warn also for smaller faults, such as
-                                          a dead replica.
+                                          is possible; with warn also for smaller faults, such
+                                          as a dead replica.
                   -h, --help            Print this help.
                       --version         Print the version.
                       --color=WHEN      Use colors: always, never, or auto, which means on a

@@ -439,8 +439,8 @@ class RdbSplitterTest {
 
     @ParameterizedTest
     @CsvSource({
-        "HTTP/1.1 200 OK, no snapshot",
-        "REDIS00x2, no snapshot",
+        "HTTP/1.1 200 OK, not a snapshot",
+        "REDIS00x2, not a snapshot",
         "REDIS0080, REDIS0001 to REDIS0079",
         "REDIS0000, REDIS0001 to REDIS0079",
         "VALKEY011, VALKEY080 and later"
