@@ -9,6 +9,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.spool.Spool;
+import dev.lockstep.sync.internal.spool.SpoolRecord;
 import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStreamReader;
@@ -173,9 +174,11 @@ class SpoolFaultsIT {
         target.primary().command("CONFIG", "SET", "maxmemory", "5mb"); // so that it stays in the full copy
         try (Sync sync = start(1 << 30)) {
             awaitTrouble(sync, "OOM");
+            // Not by the progress, which learns the size only when the target takes more.
+            Path generation = onlyFile("snapshot.rdb").getParent();
             Awaitility.await()
                     .atMost(BOUND)
-                    .until(() -> sync.progress().lanes().get(0).snapshotTotal() > 0);
+                    .until(() -> SpoolRecord.read(generation).snapshot() > 0);
         }
         Path snapshot = onlyFile("snapshot.rdb");
         flip(snapshot, Files.size(snapshot) / 2);
