@@ -29,26 +29,31 @@ public final class FirstSteps {
 
             // This write returns once a replica has it too.
             cache.primary().writing(Durability.replicas(1)).sync().incr("orders");
-
-            // A session can continue in another process: send its token in an HTTP header or a message.
+        }
+        // [/readme]
+        try (Lockstep cache = Lockstep.connect(uri)) {
+            // [readme]
             Session alice = cache.newSession();
             alice.primary().sync().set("cart:alice", "3 apples");
             String token = alice.token().toString();
-            Session later = cache.newSession(SessionToken.parse(token));
-            out.println(later.session().sync().get("cart:alice")); // 3 apples, from any server that has them
+
+            // In another process:
+            Session continued = cache.newSession(SessionToken.parse(token));
+            out.println(continued.replica().sync().get("cart:alice")); // 3 apples
+            // [/readme]
         }
-        // [/readme]
     }
 
-    /** What docs/options.md shows of views and near caches. */
+    /** What docs/client.md shows of views and near caches. */
     static void views(String uri, PrintStream out) {
         try (Lockstep cache = Lockstep.connect(uri)) {
             // [readme]
             // This view sees every acknowledged write that is older than 50 ms.
             View<String, String> recent = cache.session().reading(Consistency.boundedStaleness(Duration.ofMillis(50)));
             out.println(recent.sync().get("foo")); // bar
+            // [/readme]
 
-            // A near cache keeps values in the heap until somebody changes them. It is in lockstep-nearcache.
+            // [readme]
             var near = NearCache.over(cache.session(), NearCacheSpec.entries(100_000));
             out.println(near.get("foo")); // bar
             // [/readme]

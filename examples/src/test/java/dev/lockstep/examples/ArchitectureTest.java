@@ -49,29 +49,29 @@ class ArchitectureTest {
     };
     private static final Pattern QUOTED = Pattern.compile("`([\\w.]+)`");
 
-    private static final String CLIENT_CLOCK = "In `client` the clock is read only where a call enters or where a"
-            + " connection is driven: `CommandPath`, `Exclusive`, `ExclusivePath`, `GroupCommit`, `Lockstep`, `NodeLink`,"
-            + " `PrimaryLane`, `PrimaryTenure`, `ReplicaLane`, `Replicas`, `Sampler`,"
-            + " `TrackedReads`.";
+    private static final Map<String, String> CLOCK_READERS = Map.of(
+            "client",
+            "CommandPath Exclusive ExclusivePath GroupCommit Lockstep NodeLink PrimaryLane PrimaryTenure ReplicaLane"
+                    + " Replicas Sampler TrackedReads",
+            "readthrough",
+            "CachedDatabase",
+            "topology nearcache sync drill doctor cli local",
+            "TopologyWatcher Drill CopyDrill DatabaseDrill Sync Verify Observation Asker Deadline Flow NodeProxy"
+                    + " Certificates");
 
-    private static final String OTHER_CLOCKS = "Elsewhere the clock is read only by `TopologyWatcher`, `Drill`,"
-            + " `CopyDrill`, `DatabaseDrill`, `Sync`, `Verify`, `Observation`, `Asker`, and in `local` by `Deadline`, `Flow`, `NodeProxy`, `Certificates`.";
-    private static final String RANDOMNESS =
-            "`topology`, `client` and `nearcache` draw no random number; `drill` draws only from a"
-                    + " seed, in `CopyPlan`, `CopyWorkload`, `Crew`, `DatabaseWorkload`, `Schedule`, `Workload`; `sync` draws keys of hashes and names, in `TargetFacts`,"
-                    + " `SpoolRecord`, `SyncSettings`, `Verify`.";
-
-    private static final String READTHROUGH_SOURCES =
-            "`readthrough` reads the clock and draws random numbers only in `CachedDatabase`.";
+    /** The drill draws only from a seed; sync draws keys of hashes, and names. */
+    private static final Map<String, String> RANDOM = Map.of(
+            "topology client nearcache", "",
+            "drill", "CopyPlan CopyWorkload Crew DatabaseWorkload Schedule Workload",
+            "sync", "TargetFacts SpoolRecord SyncSettings Verify",
+            "readthrough", "CachedDatabase");
 
     private static final String ROOMS =
             "No other module names `dev.lockstep.sync.internal`. Each of its packages uses only"
                     + " itself and those named after it: `shard`, `apply`, `custody`, `source`, `outlet`, `spool`, `server`,"
                     + " `command`, `rdb`, `key`, `trouble`.";
-    private static final String API = "The API of `sync` is `Sync`, `SyncSettings`, `SyncListener`, `SyncProgress`,"
-            + " `SyncException`, `SyncMeters`, `Preflight`, `Proof`, `CutOver`, `Existing`, `Verify`, `VerifyListener`,"
-            + " `VerifyProgress`, `VerifyResult`, `Difference`, `Part`; other public types outside `internal` are"
-            + " deprecated.";
+    private static final String SYNC_API = "Sync SyncSettings SyncListener SyncProgress SyncException SyncMeters"
+            + " Preflight Proof CutOver Existing Verify VerifyListener VerifyProgress VerifyResult Difference Part";
 
     private static final Map<String, Runnable> RULES = rules();
 
@@ -169,7 +169,7 @@ class ArchitectureTest {
             }
         });
         rules.put(
-                API,
+                "The API of `sync` is a fixed list of types. Its other public types outside `internal` are deprecated.",
                 () -> assertThat(CODE.stream()
                                 .filter(type -> type.getPackageName().startsWith("dev.lockstep.sync")
                                         && !type.getPackageName().contains(".internal")
@@ -177,23 +177,18 @@ class ArchitectureTest {
                                         && type.getModifiers().contains(JavaModifier.PUBLIC)
                                         && !type.isAnnotatedWith(Deprecated.class))
                                 .map(JavaClass::getSimpleName))
-                        .containsExactlyInAnyOrderElementsOf(namesIn(API)));
+                        .containsExactlyInAnyOrderElementsOf(words(SYNC_API)));
         rules.put(
                 "No package cycles.",
                 holds(slices().matching("dev.lockstep.(**)").should().beFreeOfCycles()));
-        rules.put(CLIENT_CLOCK, () -> assertThat(clockReadersIn("client")).isEqualTo(namesIn(CLIENT_CLOCK)));
         rules.put(
-                OTHER_CLOCKS,
-                () -> assertThat(clockReadersIn("topology", "nearcache", "sync", "drill", "doctor", "cli", "local"))
-                        .isEqualTo(namesIn(OTHER_CLOCKS)));
+                "Only listed classes read the clock. The others get the time as an argument.",
+                () -> CLOCK_READERS.forEach((modules, classes) ->
+                        assertThat(clockReadersIn(modules.split(" ", -1))).isEqualTo(words(classes))));
         rules.put(
-                RANDOMNESS,
-                () -> assertThat(randomIn("topology", "client", "nearcache", "sync", "drill"))
-                        .isEqualTo(namesIn(RANDOMNESS)));
-        rules.put(READTHROUGH_SOURCES, () -> {
-            assertThat(clockReadersIn("readthrough")).isEqualTo(namesIn(READTHROUGH_SOURCES));
-            assertThat(randomIn("readthrough")).isEqualTo(namesIn(READTHROUGH_SOURCES));
-        });
+                "Only listed classes draw random numbers, and none of them is in `topology`, `client` or `nearcache`.",
+                () -> RANDOM.forEach((modules, classes) ->
+                        assertThat(randomIn(modules.split(" ", -1))).isEqualTo(words(classes))));
         rules.put(
                 "No class is named `Abstract…`, `Default…`, `Base…`, `…Impl`, `…Manager`, `…Util` or `…Helper`.",
                 holds(noClasses()
@@ -335,11 +330,8 @@ class ArchitectureTest {
         return name.contains("$") ? name.substring(0, name.indexOf('$')) : name;
     }
 
-    /** The class names in a rule: quoted words that begin with a capital. */
-    private static Set<String> namesIn(String rule) {
-        Set<String> names = new TreeSet<>(quoted(rule));
-        names.removeIf(name -> !Character.isUpperCase(name.charAt(0)));
-        return names;
+    private static Set<String> words(String text) {
+        return new TreeSet<>(text.isEmpty() ? List.of() : List.of(text.split(" ", -1)));
     }
 
     private static List<String> quoted(String rule) {

@@ -22,6 +22,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 /** What the documents say, held against what there is: links, code, tests, options. */
@@ -33,6 +34,10 @@ class DocumentsTest {
             Pattern.compile("\\n *// \\[readme\\]\\n(.*?)\\n *// \\[/readme\\]", Pattern.DOTALL);
     private static final Pattern CODE_BLOCK = Pattern.compile("```.*?```", Pattern.DOTALL);
     private static final Pattern TEST_NAME = Pattern.compile("(\\w+(?:Test|IT))#(\\w+)");
+    private static final Pattern MEASURED =
+            Pattern.compile("^\\|[^|]*\\((docs/evidence/[a-z-]+\\.md)\\)[^|]*\\|(.*)", Pattern.MULTILINE);
+    private static final Pattern NUMBER = Pattern.compile("\\d+(?:[.,]\\d+)*");
+    private static final Pattern RULE = Pattern.compile("\\bRule\\.\\w+\\(\\s*\"([a-z-]+)\"");
 
     private record Link(Path document, String text, String target) {
 
@@ -107,8 +112,7 @@ class DocumentsTest {
                 "README.zh-CN.md",
                 "docs/database.md",
                 "docs/database.zh-CN.md",
-                "docs/guarantees.md",
-                "docs/options.md",
+                "docs/client.md",
                 "docs/testing.md"
             })
     void theCodeOfTheDocumentsIsThatOfTheExamples(String document) {
@@ -119,6 +123,8 @@ class DocumentsTest {
         List<String> shown = JAVA.matcher(Repository.read(document))
                 .results()
                 .map(block -> block.group(1).strip())
+                // Two sketches of annotations, whose use the Spring modules test.
+                .filter(block -> !block.contains("@Cacheable") && !block.contains("@WithLocalRedis"))
                 .toList();
 
         assertThat(shown).isNotEmpty();
@@ -126,7 +132,7 @@ class DocumentsTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"README", "docs/database", "docs/operate"})
+    @ValueSource(strings = {"README", "docs/spring", "docs/database", "docs/operate", "docs/migrate"})
     void aPageInTwoLanguagesIsTheSame(String page) {
         String english = Repository.read(page + ".md");
         String chinese = Repository.read(page + ".zh-CN.md");
@@ -159,16 +165,62 @@ class DocumentsTest {
         assertThat(Repository.read(readme)).contains(version);
     }
 
+    @ParameterizedTest
+    @CsvSource({"README.md, 900", "ARCHITECTURE.md, 3000"})
+    void aFirstPageStaysShort(String page, int words) {
+        assertThat(Repository.read(page).split("\\s+", -1)).hasSizeLessThanOrEqualTo(words);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"README.md", "README.zh-CN.md"})
+    void everyFigureOfTheReadmeIsOnThePageThatItLinks(String readme) {
+        List<MatchResult> rows =
+                MEASURED.matcher(Repository.read(readme)).results().toList();
+
+        assertThat(rows).isNotEmpty();
+        for (MatchResult row : rows) {
+            assertThat(numbers(Repository.read(row.group(1)))).as(row.group()).containsAll(numbers(row.group(2)));
+        }
+    }
+
+    private static List<String> numbers(String text) {
+        return NUMBER.matcher(text).results().map(MatchResult::group).toList();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"docs/operate.md", "docs/operate.zh-CN.md"})
+    void everyRuleOfTheDoctorIsListed(String page) {
+        List<String> codes = Repository.mainSources().stream()
+                .flatMap(file -> RULE.matcher(Repository.read(file)).results())
+                .map(rule -> "`" + rule.group(1) + "`")
+                .toList();
+
+        assertThat(codes).contains("`no-primary`", "`no-fence`");
+        assertThat(Repository.read(page)).contains(codes);
+    }
+
     @Test
-    void theDocumentsStayShort() {
-        assertThat(Repository.read("README.md").lines()).hasSizeLessThanOrEqualTo(150);
-        assertThat(Repository.read("README.zh-CN.md").lines()).hasSizeLessThanOrEqualTo(150);
-        assertThat(Repository.read("ARCHITECTURE.md").lines()).hasSizeLessThanOrEqualTo(250);
+    void everyGuaranteeHasExceptionsAndAMechanism() {
+        String guarantees = Repository.read("docs/guarantees.md");
+
+        assertThat(promises(guarantees)).allMatch(promise -> promise.contains("**Exceptions**"));
+        assertThat(promises(Repository.read("docs/mechanisms.md")).stream().map(DocumentsTest::firstLine))
+                .containsExactlyElementsOf(promises(guarantees).stream()
+                        .map(DocumentsTest::firstLine)
+                        .toList());
+    }
+
+    private static List<String> promises(String page) {
+        return Stream.of(page.split("\n## \\d+\\. ", -1)).skip(1).toList();
+    }
+
+    private static String firstLine(String text) {
+        return text.lines().findFirst().orElseThrow();
     }
 
     @Test
     void everyGuaranteeNamesTestsThatExist() {
-        Path document = Repository.ROOT.resolve("docs/guarantees.md");
+        Path document = Repository.ROOT.resolve("docs/mechanisms.md");
         List<String> missing = new ArrayList<>();
         int named = 0;
         for (Link link : links(document)) {
@@ -187,17 +239,12 @@ class DocumentsTest {
         assertThat(TEST_NAME.matcher(Repository.read(document)).results())
                 .as("every test is named in a link")
                 .hasSize(named);
-        for (String promise : Repository.read(document).split("\n## \\d+\\. ", -1)) {
-            if (!promise.startsWith("#")) {
-                assertThat(promise).contains("**Mechanism.**", "**Test.**", "**When it does not hold.**");
-                assertThat(TEST_NAME.matcher(promise).find()).as(promise).isTrue();
-            }
-        }
+        assertThat(promises(Repository.read(document))).isNotEmpty().allMatch(TEST_NAME.asPredicate());
     }
 
     @Test
     void everyOptionIsInTheList() {
-        String list = Repository.read("docs/options.md");
+        String list = Repository.read("docs/options.md") + Repository.read("docs/client.md");
         List<String> missing = new ArrayList<>();
         for (Class<?> type :
                 List.of(Deployment.Builder.class, Lockstep.Builder.class, View.class, NearCacheSpec.class)) {

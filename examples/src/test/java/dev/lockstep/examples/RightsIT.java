@@ -14,20 +14,28 @@ import java.time.Duration;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** What docs/guarantees.md says that a user of the servers must be allowed to do. */
+/** The permissions of docs/permissions.md are enough for the client and for a switchover. */
 @Tag("long")
 class RightsIT {
+
+    /** The page's line for this user, with more rules behind it. */
+    private static String[] user(String name, String more) {
+        String line = Repository.read("docs/permissions.md")
+                .lines()
+                .filter(each -> each.startsWith("ACL SETUSER " + name + " "))
+                .findFirst()
+                .orElseThrow();
+        return (line + " " + more).split(" ", -1);
+    }
 
     @Test
     void theRightsThatTheDocumentListsAreEnough() {
         try (LocalDeployment redis = LocalRedis.standalone().replicas(1).start()) {
             for (LocalServer node : redis.dataNodes()) {
-                node.command(
-                        "ACL SETUSER app on >pw resetkeys ~* +ping +info +client|id +client|kill +select +client|setname +set +get"
-                                .split(" ", -1));
+                node.command(user("app", "on >password ~* +select +client|setname +set +get"));
             }
             LocalServer primary = redis.primary();
-            String uri = "redis://app:pw@" + primary.host() + ":" + primary.port() + "/1?clientName=app";
+            String uri = "redis://app:password@" + primary.host() + ":" + primary.port() + "/1?clientName=app";
             try (Lockstep cache = Lockstep.connect(uri)) {
                 cache.primary().sync().set("key", "value");
 
@@ -44,10 +52,8 @@ class RightsIT {
     void theRightsThatTheDocumentListsForANearCacheAreEnough() {
         try (LocalDeployment redis = LocalRedis.standalone().start()) {
             LocalServer primary = redis.primary();
-            primary.command(
-                    "ACL SETUSER app on >pw resetkeys ~* +ping +info +client|id +client|kill +client|tracking +pttl +set +get"
-                            .split(" ", -1));
-            try (Lockstep cache = Lockstep.connect("redis://app:pw@" + primary.host() + ":" + primary.port());
+            primary.command(user("app", "on >password ~* +client|tracking +pttl +set +get"));
+            try (Lockstep cache = Lockstep.connect("redis://app:password@" + primary.host() + ":" + primary.port());
                     NearCache<String, String> near = NearCache.over(cache.session(), NearCacheSpec.entries(10))) {
                 cache.primary().sync().set("key", "value");
 
@@ -63,11 +69,9 @@ class RightsIT {
     void theRightsThatTheDocumentListsForAClusterAreEnough() {
         try (LocalDeployment redis = LocalRedis.cluster().start()) {
             for (LocalServer node : redis.dataNodes()) {
-                node.command(
-                        "ACL SETUSER app on >pw resetkeys ~* +ping +info +client|id +client|kill +cluster|nodes +readonly +asking +set +get"
-                                .split(" ", -1));
+                node.command(user("app", "on >password ~* +cluster|nodes +readonly +asking +set +get"));
             }
-            try (Lockstep cache = Lockstep.connect(redis.uri().replace("://", "://app:pw@"))) {
+            try (Lockstep cache = Lockstep.connect(redis.uri().replace("://", "://app:password@"))) {
                 await().atMost(Duration.ofSeconds(20)).until(() -> {
                     for (int i = 0; i < 30; i++) {
                         cache.primary().sync().set("key" + i, "value");
@@ -83,12 +87,10 @@ class RightsIT {
     void theRightsThatTheDocumentListsForASwitchoverAreEnough() {
         try (LocalDeployment redis = LocalRedis.sentinel().quickDemotion(true).start()) {
             for (LocalServer node : redis.dataNodes()) {
-                node.command(
-                        "ACL SETUSER app on >pw +ping +info +client|id +multi +discard +client|pause +client|unpause +client|list +client|setname +replicaof +config|rewrite +config|set +config|get"
-                                .split(" ", -1));
+                node.command(user("operator", "on"));
             }
             LocalServer target = redis.replicas().get(1);
-            try (Lockstep cache = Lockstep.connect(redis.uri().replace("://", "://app:pw@"))) {
+            try (Lockstep cache = Lockstep.connect(redis.uri().replace("://", "://operator:password@"))) {
                 Switchover done = cache.switchover(target.host() + ":" + target.port());
                 assertThat(done.remarks()).isEmpty();
                 assertThat(redis.primary()).isEqualTo(target);
@@ -101,11 +103,11 @@ class RightsIT {
         try (LocalDeployment redis = LocalRedis.cluster().start()) {
             for (LocalServer node : redis.dataNodes()) {
                 node.command(
-                        "ACL SETUSER app on >pw +ping +info +client|id +cluster|nodes +readonly +asking +client|setname +cluster|failover"
+                        "ACL SETUSER app on >password +ping +info +client|id +cluster|nodes +readonly +asking +client|setname +cluster|failover"
                                 .split(" ", -1));
             }
             LocalServer target = redis.replicas(redis.primary(0)).get(0);
-            try (Lockstep cache = Lockstep.connect(redis.uri().replace("://", "://app:pw@"))) {
+            try (Lockstep cache = Lockstep.connect(redis.uri().replace("://", "://app:password@"))) {
                 cache.switchover(target.host() + ":" + target.port());
                 assertThat(redis.primary(0)).isEqualTo(target);
             }

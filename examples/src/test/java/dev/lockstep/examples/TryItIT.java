@@ -24,10 +24,10 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Types the README's commands into a shell, one after another, as a reader does; only the ports are others. */
+/** Types the commands of docs/try.md into a shell, one after another, as a reader does; only the ports are others. */
 @Timeout(300)
 @Tag("long")
-class ReadmeIT {
+class TryItIT {
 
     private static final Pattern SHELL = Pattern.compile("```sh\\n(.*?)```", Pattern.DOTALL);
     private static final Pattern SERVER = Pattern.compile("([a-z-]+://127\\.0\\.0\\.1:)\\d+");
@@ -55,12 +55,10 @@ class ReadmeIT {
         }
     }
 
-    /** All but the two commands that take minutes and are tested on their own. */
     private static List<String> lines() {
-        return SHELL.matcher(Repository.read("README.md"))
+        return SHELL.matcher(Repository.read("docs/try.md"))
                 .results()
                 .flatMap(block -> block.group(1).lines())
-                .filter(line -> !line.startsWith("./lockstep drill") && !line.startsWith("mvn "))
                 .toList();
     }
 

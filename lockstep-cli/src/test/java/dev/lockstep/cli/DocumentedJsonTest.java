@@ -1,0 +1,70 @@
+package dev.lockstep.cli;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.lockstep.doctor.Report;
+import java.io.IOException;
+import java.lang.reflect.ParameterizedType;
+import java.lang.reflect.Type;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+
+/** Compares docs/json.md with the records that the commands print. */
+class DocumentedJsonTest {
+
+    private static final Path PAGE = Path.of("..", "docs", "json.md");
+    private static final Pattern EXAMPLE = Pattern.compile("```json\\n(.*?)```", Pattern.DOTALL);
+
+    private static Stream<String> fields(Type type) {
+        if (type instanceof ParameterizedType generic) {
+            return Arrays.stream(generic.getActualTypeArguments()).flatMap(DocumentedJsonTest::fields);
+        }
+        return type instanceof Class<?> record && record.isRecord()
+                ? Arrays.stream(record.getRecordComponents())
+                        .flatMap(field -> Stream.concat(Stream.of(field.getName()), fields(field.getGenericType())))
+                : Stream.of();
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            classes = {
+                DeploymentStatus.class,
+                Report.class,
+                SwitchoverFacts.class,
+                SyncFacts.class,
+                PreflightFacts.class,
+                CutOverFacts.class,
+                VerifyFacts.class,
+                UpFacts.class,
+                DrillFacts.class,
+                DrillFacts.CampaignFacts.class,
+                CopyFacts.class,
+                DatabaseFacts.class
+            })
+    void thePageExplainsEveryField(Class<?> record) throws IOException {
+        String page = Files.readString(PAGE);
+
+        assertThat(fields(record))
+                .isNotEmpty()
+                .allSatisfy(field -> assertThat(page).contains("`" + field + "`"));
+    }
+
+    @Test
+    void everyExampleIsJson() throws IOException {
+        List<JsonNode> examples = EXAMPLE.matcher(Files.readString(PAGE))
+                .results()
+                .map(example -> JsonMapper.shared().readTree(example.group(1)))
+                .toList();
+
+        assertThat(examples).isNotEmpty().allMatch(example -> example.has("schemaVersion"));
+    }
+}
