@@ -15,6 +15,7 @@ import java.net.InetAddress;
 import java.net.ServerSocket;
 import java.nio.file.Path;
 import java.security.KeyStore;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -107,8 +108,7 @@ class TlsIT {
                     "certFile=" + certificate + "&keyPassword=" + ClientKey.PASSWORD + "&keyFile=" + key.encrypted(),
                     "keyFile=" + key.both(),
                     "keyPassword=" + ClientKey.PASSWORD + "&keyFile=" + key.keyStore())) {
-                TopologyWatcher.open(Deployment.parse(uri + "&" + own, Map.of()), resources)
-                        .close();
+                opens(uri + "&" + own);
             }
             TopologyWatcher.open(
                             Deployment.parse("redis://127.0.0.1:" + port, Map.of()).toBuilder()
@@ -119,6 +119,15 @@ class TlsIT {
         } finally {
             servers.primary().command("CONFIG", "SET", "tls-auth-clients", "no");
         }
+    }
+
+    /** With more time than the URI gives: its short limits are for the attempts that must fail. */
+    private static void opens(String uri) {
+        Deployment patient = Deployment.parse(uri, Map.of()).toBuilder()
+                .timeout(Duration.ofSeconds(30))
+                .connectTimeout(Duration.ofSeconds(10))
+                .build();
+        TopologyWatcher.open(patient, resources).close();
     }
 
     /** As an SslBundle of Spring Boot gives it. */
@@ -147,10 +156,7 @@ class TlsIT {
             String sentinel = "127.0.0.1:" + group.sentinels().get(0).port();
             String rest = "timeout=2s&connectTimeout=500ms&caFile=" + certificate + translated + "#mymaster";
 
-            TopologyWatcher.open(
-                            Deployment.parse("rediss-sentinel://" + sentinel + "?sentinelTls=no&" + rest, Map.of()),
-                            resources)
-                    .close();
+            opens("rediss-sentinel://" + sentinel + "?sentinelTls=no&" + rest);
 
             assertThat(failure("rediss-sentinel://" + sentinel + "?" + rest))
                     .hasMessageContaining("sentinel " + sentinel)
@@ -173,10 +179,7 @@ class TlsIT {
             String sentinel = "127.0.0.1:" + group.sentinels().get(0).port();
             String rest = "timeout=2s&connectTimeout=500ms&caFile=" + group.caFile() + translated + "#mymaster";
 
-            TopologyWatcher.open(
-                            Deployment.parse("redis-sentinel://" + sentinel + "?sentinelTls=yes&" + rest, Map.of()),
-                            resources)
-                    .close();
+            opens("redis-sentinel://" + sentinel + "?sentinelTls=yes&" + rest);
 
             assertThat(failure("rediss-sentinel://" + sentinel + "?" + rest))
                     .hasMessageContaining("use redis-sentinel:// with sentinelTls=yes");
