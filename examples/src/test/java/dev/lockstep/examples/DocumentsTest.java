@@ -166,7 +166,7 @@ class DocumentsTest {
     }
 
     @ParameterizedTest
-    @CsvSource({"README.md, 900", "ARCHITECTURE.md, 3000"})
+    @CsvSource({"README.md, 900", "README.zh-CN.md, 900", "ARCHITECTURE.md, 3000"})
     void aFirstPageStaysShort(String page, int words) {
         assertThat(Repository.read(page).split("\\s+", -1)).hasSizeLessThanOrEqualTo(words);
     }
@@ -244,15 +244,16 @@ class DocumentsTest {
 
     @Test
     void everyOptionIsInTheList() {
-        String list = Repository.read("docs/options.md") + Repository.read("docs/client.md");
+        String list = Repository.read("docs/options.md");
         List<String> missing = new ArrayList<>();
         for (Class<?> type :
                 List.of(Deployment.Builder.class, Lockstep.Builder.class, View.class, NearCacheSpec.class)) {
+            String page = type == View.class ? Repository.read("docs/client.md") : list;
             for (Method method : type.getDeclaredMethods()) {
                 boolean counts = Modifier.isPublic(method.getModifiers())
                         && !method.isSynthetic()
                         && !method.getName().equals("toString");
-                if (counts && !list.contains("`" + method.getName() + "(")) {
+                if (counts && !page.contains("`" + method.getName() + "(")) {
                     missing.add(type.getName() + "." + method.getName());
                 }
             }
