@@ -139,7 +139,8 @@ final class CopyContents {
         connection.flushCommands();
         for (int i = 0; i < keys.size(); i++) {
             Held held = new Held(await(types.get(i)), await(expiries.get(i)), await(elements.get(i)));
-            if (!held.type().equals(NONE.type())) {
+            // A key can expire between TYPE and PEXPIRETIME.
+            if (!held.type().equals(NONE.type()) && held.expires() != NONE.expires()) {
                 into.put(keys.get(i), held);
             }
         }

@@ -67,6 +67,18 @@ class CopyControlIT {
         }
     }
 
+    @Test
+    void aKeyThatExpiresWhileItIsReadDoesNotCountAsOneThatStays() {
+        try (CopySide side = side("source")) {
+            LocalServer server = side.deployment().primary();
+            for (int round = 0; round < 10; round++) {
+                server.command("EVAL", "for i = 1, 20000 do redis.call('SET', i, 'brief', 'PX', 1 + i % 500) end", "0");
+                assertThat(CopyJudge.lost(CopyContents.of(side), Map.of(), Long.MAX_VALUE))
+                        .isEmpty();
+            }
+        }
+    }
+
     private static void harm(CopySide target) {
         LocalServer server = target.deployment().primary();
         Object lists = Objects.requireNonNull(server.command("KEYS", CopyWorkload.LIST + ":*"));
