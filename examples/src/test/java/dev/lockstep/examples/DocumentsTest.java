@@ -183,6 +183,23 @@ class DocumentsTest {
         }
     }
 
+    @Test
+    void everyPageOfMeasurementsIsListedAndNamesItsDateCommitAndMachine() {
+        Path folder = Repository.ROOT.resolve("docs/evidence");
+        Path index = folder.resolve("README.md");
+        List<Path> pages = Repository.documents().stream()
+                .filter(page -> page.startsWith(folder) && !page.equals(index))
+                .toList();
+
+        assertThat(pages)
+                .isNotEmpty()
+                .isSubsetOf(links(index).stream().map(Link::file).toList());
+        assertThat(pages)
+                .allSatisfy(page -> assertThat(Repository.read(page))
+                        .containsPattern("on \\d{4}-\\d\\d-\\d\\d, at commit \\p{XDigit}{7,}\\.\nMachine: \\w")
+                        .doesNotContain("-->\n<!-- end -->"));
+    }
+
     private static List<String> numbers(String text) {
         return NUMBER.matcher(text).results().map(MatchResult::group).toList();
     }

@@ -45,13 +45,13 @@ final class BarPicture {
                     ours ? OURS : OTHERS));
             String figure = String.format(
                     Locale.ROOT, "%,.0f %s", median, sheet.columns().get(0).name());
-            String beside = ours
+            String ratio = ours
                     ? ""
                     : String.format(
                             Locale.ROOT,
-                            "  ·  ours %.2f times",
+                            "  ·  ratio %.2f",
                             sheet.ratios(contender, 0).median());
-            text(NAMES + 8 + (int) (BARS * median / most), y, "name", figure + beside);
+            text(NAMES + 8 + (int) (BARS * median / most), y, "name", figure + ratio);
         }
     }
 

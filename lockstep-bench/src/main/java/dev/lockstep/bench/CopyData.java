@@ -13,7 +13,7 @@ enum CopyData {
     INCOMPRESSIBLE(1, "strings of 100 bytes, incompressible"),
     COMPRESSIBLE(2, "strings of 100 bytes, compressible"),
     MIXED(3, "hashes, lists, sets and sorted sets of 10 elements"),
-    TOGETHER(4, "keys, three quarters of them the first and one quarter the third of these");
+    TOGETHER(4, "keys: three quarters incompressible strings, one quarter small collections");
 
     private static final int VALUE = 100;
     private static final int ELEMENTS = 10;

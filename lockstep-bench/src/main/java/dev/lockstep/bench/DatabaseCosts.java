@@ -100,7 +100,7 @@ public final class DatabaseCosts {
             try (CachedDatabase database = CachedDatabase.of(lockstep, products.pool())) {
                 Evidence evidence = new Evidence(
                         "database",
-                        "values of 100 bytes, " + Products.ROWS + " rows; " + redis.serverVersion()
+                        "Values of 100 bytes, " + Products.ROWS + " rows; " + redis.serverVersion()
                                 + " and PostgreSQL, one server each",
                         options,
                         out);
@@ -185,25 +185,16 @@ public final class DatabaseCosts {
     }
 
     private double[] round(Callers.Call call, int threads) throws InterruptedException {
-        double requests = requests();
+        double requests = Counters.of(redis).requests();
         double statements = statements();
         Callers.Calls done = Callers.call(threads, options.number("--millis"), call);
         double count = done.count();
         return new double[] {
             count * 1e9 / done.nanos(),
             done.median() / 1e3,
-            (requests() - requests) / count,
+            (Counters.of(redis).requests() - requests) / count,
             (statements() - statements) / count
         };
-    }
-
-    /** How often Redis has found something to read on a connection: what was sent together counts once. */
-    private double requests() {
-        return String.valueOf(redis.command("INFO", "stats"))
-                .lines()
-                .filter(line -> line.startsWith("total_reads_processed:"))
-                .mapToDouble(line -> Double.parseDouble(line.substring(line.indexOf(':') + 1)))
-                .sum();
     }
 
     private double statements() {

@@ -38,8 +38,7 @@ public final class DurableWrites {
                 Lockstep cache = Lockstep.connect(redis.uri())) {
             Evidence evidence = new Evidence(
                     "durable-writes",
-                    "SET of 100 bytes, held by " + REPLICAS + " of " + REPLICAS + " replicas when it returns; "
-                            + redis.serverVersion(),
+                    "SET of 100 bytes; " + redis.serverVersion() + ", " + new Servers(0, REPLICAS),
                     options,
                     out);
             int only = options.number("--writers");

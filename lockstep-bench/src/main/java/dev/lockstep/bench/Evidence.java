@@ -31,12 +31,10 @@ final class Evidence {
      */
     Evidence(String name, String setting, Options options, PrintStream out) {
         this.name = name;
-        this.setting = setting + "; Java " + Runtime.version().feature() + ", "
-                + Runtime.getRuntime().availableProcessors() + " processors; "
-                + options.rounds();
+        this.setting = setting + "; " + options.rounds();
         this.options = options;
         this.out = out;
-        out.println(this.setting);
+        out.println(this.setting + ".");
     }
 
     /** Has contenders, ours first, take turns under one load, as often as the options say, and tells what each did. */
@@ -77,7 +75,7 @@ final class Evidence {
                                 .writeValueAsString(json())
                         + "\n");
         Files.writeString(svg, new BarPicture(setting, sheets).toString());
-        out.println("\nWritten to " + json + " and " + svg);
+        System.err.println("Written to " + json + " and " + svg);
     }
 
     private Map<String, Object> json() {

@@ -1,7 +1,6 @@
 package dev.lockstep.bench;
 
 import dev.lockstep.client.Lockstep;
-import dev.lockstep.client.LockstepStats;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
@@ -47,7 +46,7 @@ public final class FailoverDelay {
         this.cluster = cluster;
     }
 
-    /** Runs the measurement and prints a line per failover, then the median. */
+    /** Runs the measurement and prints a Markdown table. Progress goes to standard error. */
     public static void main(String[] args) throws InterruptedException {
         int failovers = args.length == 0 ? 20 : Integer.parseInt(args[0]);
         boolean cluster = args.length > 1 && args[1].equals("cluster");
@@ -107,7 +106,7 @@ public final class FailoverDelay {
                     cache.primary().sync().set(key, Integer.toString(number));
                     successAt.compareAndSet(0, System.nanoTime());
                 } catch (RuntimeException e) {
-                    System.out.println("  " + e.getMessage());
+                    System.err.println("  " + e.getMessage());
                     failedInTime.incrementAndGet();
                 }
                 held.countDown();
@@ -126,7 +125,7 @@ public final class FailoverDelay {
         }
         delaysMicros.add((successAt.get() - writableAt.get()) / 1000);
         outagesMillis.add((successAt.get() - killedAt) / 1_000_000);
-        System.out.printf(
+        System.err.printf(
                 Locale.ROOT,
                 "failover %2d: writable after %5d ms, first held call succeeds %6.1f ms later%n",
                 number,
@@ -190,17 +189,19 @@ public final class FailoverDelay {
     }
 
     private void summary() {
-        LockstepStats stats = cache.stats();
         System.out.printf(
                 Locale.ROOT,
-                "%d failovers: first success after the node accepts writes: median %.1f ms, worst %.1f ms; outage: median"
-                        + " %d ms; calls failed although their time (%d s) was longer than the outage: %d (of %d held)%n",
+                """
+                | Server | Failovers | Outage (median) | Lockstep's delay (median) | Longest delay | Calls that waited | Failed calls |
+                |---|---|---|---|---|---|---|
+                | %s | %d | %,d ms | **%.1f ms** | %.1f ms | %d | %d |
+                """,
+                redis.serverVersion(),
                 delaysMicros.size(),
+                Ratios.median(outagesMillis.stream()),
                 Ratios.median(delaysMicros.stream()) / 1e3,
                 Collections.max(delaysMicros) / 1e3,
-                Ratios.median(outagesMillis.stream()),
-                TIMEOUT.toSeconds(),
-                failedInTime.get(),
-                stats.callsHeld());
+                cache.stats().callsHeld(),
+                failedInTime.get());
     }
 }

@@ -27,10 +27,10 @@ public final class FullCopy {
 
     private static final List<Sheet.Column> FIGURES = List.of(
             new Sheet.Column("keys/s", 0, false),
-            new Sheet.Column("s", 2, true),
+            new Sheet.Column("seconds", 2, true),
             new Sheet.Column("JVM start, s", 2, false),
-            new Sheet.Column("its CPU, s", 2, false),
-            new Sheet.Column("its peak memory, MB", 0, false),
+            new Sheet.Column("copier's CPU, s", 2, false),
+            new Sheet.Column("copier's peak memory, MB", 0, false),
             new Sheet.Column("target's CPU, s", 2, false));
 
     /** What a copy keeps for itself in a target that is no cluster. */
@@ -61,8 +61,7 @@ public final class FullCopy {
                 LocalDeployment target = servers.start()) {
             Evidence evidence = new Evidence(
                     "full-copy",
-                    "full copies from one server to another, which is empty; a copying process has a heap of " + heap
-                            + " MB; " + source.serverVersion(),
+                    "Each copying process has a heap of " + heap + " MB; " + source.serverVersion(),
                     options,
                     out);
             int only = options.number("--data");

@@ -78,7 +78,7 @@ public final class NearCacheHits {
                 Lockstep cache = Lockstep.connect(redis.uri());
                 NearCache<String, String> near = NearCache.over(cache.session(), NearCacheSpec.entries(2 * ENTRIES))) {
             Evidence evidence = new Evidence(
-                    "near-cache", ENTRIES + " entries that all hold; " + redis.serverVersion(), options, out);
+                    "near-cache", ENTRIES + " entries in each cache; " + redis.serverVersion(), options, out);
             var hits = new NearCacheHits(cache, near, options);
             hits.fill();
             redisson.fill(hits.keys);

@@ -54,6 +54,6 @@ record Servers(int shards, int replicas) {
             return "a cluster of " + shards + " shards with " + replicas + (replicas == 1 ? " replica" : " replicas")
                     + " each";
         }
-        return replicas == 0 ? "one server" : "1 primary, " + replicas + " replicas and 3 Sentinels";
+        return replicas == 0 ? "one server" : "1 primary, " + replicas + " replicas and 3 sentinels";
     }
 }

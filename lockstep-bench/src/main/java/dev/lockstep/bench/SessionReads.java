@@ -87,11 +87,6 @@ public final class SessionReads {
     }
 
     private double primaryCpuMicros() {
-        return String.valueOf(redis.primary().command("INFO", "cpu"))
-                        .lines()
-                        .filter(line -> line.startsWith("used_cpu_user:") || line.startsWith("used_cpu_sys:"))
-                        .mapToDouble(line -> Double.parseDouble(line.substring(line.indexOf(':') + 1)))
-                        .sum()
-                * 1e6;
+        return Counters.of(redis.primary()).cpuSeconds() * 1e6;
     }
 }

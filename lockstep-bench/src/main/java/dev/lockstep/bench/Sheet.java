@@ -16,7 +16,7 @@ record Sheet(String load, List<Column> columns, Map<String, List<double[]>> roun
     /**
      * One figure.
      *
-     * @param decimals how exactly people are told
+     * @param decimals how many the table shows
      * @param compared whether the ratio of ours to each other contender's is of interest
      */
     record Column(String name, int decimals, boolean compared) {
@@ -49,7 +49,7 @@ record Sheet(String load, List<Column> columns, Map<String, List<double[]>> roun
     String markdown() {
         StringBuilder text = new StringBuilder("| " + load + " |");
         for (Column column : columns) {
-            text.append(' ').append(column.name()).append(column.compared() ? " | ours beside it |" : " |");
+            text.append(' ').append(column.name()).append(column.compared() ? " | ratio |" : " |");
         }
         text.append("\n|---|")
                 .append("---|"

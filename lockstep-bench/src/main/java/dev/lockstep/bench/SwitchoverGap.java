@@ -42,7 +42,6 @@ public final class SwitchoverGap {
     private final AtomicLong lastAt = new AtomicLong();
     private final AtomicLong longestNanos = new AtomicLong();
     private final List<Long> gapsMillis = new ArrayList<>();
-    private final List<Long> pausesMillis = new ArrayList<>();
     private volatile boolean stop;
 
     private SwitchoverGap(LocalDeployment redis, Lockstep cache, boolean cluster) {
@@ -51,7 +50,7 @@ public final class SwitchoverGap {
         this.cluster = cluster;
     }
 
-    /** Runs the measurement and prints a line per switchover, then a summary. */
+    /** Runs the measurement and prints a Markdown table. Progress goes to standard error. */
     public static void main(String[] args) throws InterruptedException {
         int switchovers = args.length == 0 ? 20 : Integer.parseInt(args[0]);
         boolean cluster = args.length > 1 && args[1].equals("cluster");
@@ -99,7 +98,7 @@ public final class SwitchoverGap {
                 long gap = now - lastAt.getAndSet(now);
                 longestNanos.accumulateAndGet(gap, Math::max);
             } catch (RuntimeException e) {
-                System.out.println("  " + e.getMessage());
+                System.err.println("  " + e.getMessage());
                 failed.incrementAndGet();
             }
         }
@@ -121,8 +120,7 @@ public final class SwitchoverGap {
         awaitWrites(1000);
         long gap = longestNanos.get() / 1_000_000;
         gapsMillis.add(gap);
-        pausesMillis.add(done.writeGap().toMillis());
-        System.out.printf(
+        System.err.printf(
                 Locale.ROOT,
                 "switchover %2d: %s -> %s, no write taken for %4d ms, none answered for %4d ms %s%n",
                 number,
@@ -164,16 +162,17 @@ public final class SwitchoverGap {
         lost.removeAll(cache.primary().sync().smembers(KEY));
         System.out.printf(
                 Locale.ROOT,
-                "%d switchovers: acknowledged writes lost: %d of %d; calls failed: %d; longest time without an answered"
-                        + " write: median %d ms, worst %d ms; without a primary that took writes: median %d ms, worst %d"
-                        + " ms%n",
+                """
+                | Server | Switchovers | Acknowledged writes | Lost | Failed calls | Pause (median) | Longest pause |
+                |---|---|---|---|---|---|---|
+                | %s | %d | %,d | **%d** | %d | **%,d ms** | %,d ms |
+                """,
+                redis.serverVersion(),
                 gapsMillis.size(),
-                lost.size(),
                 acknowledged.size(),
+                lost.size(),
                 failed.get(),
                 Ratios.median(gapsMillis.stream()),
-                Collections.max(gapsMillis),
-                Ratios.median(pausesMillis.stream()),
-                Collections.max(pausesMillis));
+                Collections.max(gapsMillis));
     }
 }

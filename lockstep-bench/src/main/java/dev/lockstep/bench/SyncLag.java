@@ -31,13 +31,13 @@ public final class SyncLag {
             new Options.Known("--heap", "of the process that copies, in MB", 256, 32));
 
     private static final List<Sheet.Column> FIGURES = List.of(
-            new Sheet.Column("writes/s held", 0, false),
+            new Sheet.Column("writes/s applied", 0, false),
             new Sheet.Column("lag p50, ms", 1, false),
             new Sheet.Column("p99, ms", 1, false),
             new Sheet.Column("worst, ms", 0, false),
             new Sheet.Column("after the last write, ms", 0, false),
             new Sheet.Column("server's CPU, %", 0, false),
-            new Sheet.Column("its process's CPU, %", 0, false));
+            new Sheet.Column("copier's CPU, %", 0, false));
 
     private static final long BOUND_NANOS = TimeUnit.MINUTES.toNanos(2);
 
@@ -70,8 +70,7 @@ public final class SyncLag {
                 LocalDeployment target = servers.start()) {
             Evidence evidence = new Evidence(
                     "sync-lag",
-                    "SET, INCR, HSET, LPUSH, ZADD, SET with PX, and MULTI now and then; the copying process has a heap of "
-                            + options.number("--heap") + " MB; " + source.serverVersion(),
+                    "The copying process has a heap of " + options.number("--heap") + " MB; " + source.serverVersion(),
                     options,
                     out);
             replica.primary()
@@ -103,7 +102,9 @@ public final class SyncLag {
                     evidence.add(lag.measure(rate, options));
                 }
                 copier.getOutputStream().close();
-                out.println("\nThe copying process: " + OwnUse.parse(String.valueOf(said.readLine())));
+                out.printf(
+                        "%nThe copying process used at most %d MB of memory.%n",
+                        OwnUse.parse(String.valueOf(said.readLine())).peakKilobytes() / 1024);
             } finally {
                 lag.writes.close();
                 for (Follower follower : lag.followers) {

@@ -53,7 +53,7 @@ public final class Throughput {
                 Peers peers = servers.peers(deployment)) {
             Evidence evidence = new Evidence(
                     "throughput-" + servers.kind(),
-                    "GET and SET by turns, values of 100 bytes, 10,000 keys; " + deployment.serverVersion() + ", "
+                    "GET and SET in turn, values of 100 bytes, 10,000 keys; " + deployment.serverVersion() + ", "
                             + servers,
                     options,
                     out);

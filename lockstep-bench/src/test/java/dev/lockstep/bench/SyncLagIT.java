@@ -33,6 +33,6 @@ class SyncLagIT {
                         .containsOnlyKeys("Lockstep", "REPLICAOF")
                         .allSatisfy((follower, rounds) ->
                                 assertThat(rounds).hasSize(2).allMatch(figures -> figures[0] > 0 && figures[1] > 0)));
-        assertThat(text.toString(StandardCharsets.UTF_8)).contains("The copying process: began=");
+        assertThat(text.toString(StandardCharsets.UTF_8)).containsPattern("at most [1-9][0-9]+ MB of memory");
     }
 }

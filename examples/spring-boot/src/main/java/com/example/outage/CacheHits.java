@@ -81,7 +81,7 @@ public class CacheHits {
                 }
             }
         }
-        System.out.println("| | Median of a hit | Beside Spring Boot |");
+        System.out.println("| | Median of a hit | Ratio to Spring Boot |");
         System.out.println("|---|---|---|");
         double plain = runners.get(0).median();
         for (Runner runner : runners) {

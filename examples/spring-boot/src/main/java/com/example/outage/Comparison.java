@@ -40,7 +40,7 @@ public final class Comparison {
             }
             Thread.sleep(2_000);
             print(stage.shops(), System.out);
-            System.out.println("\nFrom a kill until there was a new primary: " + String.join(", ", outages));
+            System.out.println("\nTime from each kill to a new primary: " + String.join(", ", outages) + ".");
         }
     }
 

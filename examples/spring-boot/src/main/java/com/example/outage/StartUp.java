@@ -41,7 +41,7 @@ public final class StartUp {
             }
         }
         System.out.println("| Median of " + STARTS
-                + " starts, in ms | Started | Processor time | First answer from Redis" + " | Processor time |");
+                + " starts, in ms | Started | CPU time until then | First reply from Redis | CPU time until then |");
         System.out.println("|---|---|---|---|---|");
         print("spring-boot-starter-data-redis", plain);
         print("lockstep-spring-boot-starter", lockstep);

@@ -1,0 +1,181 @@
+package dev.lockstep.bench;
+
+import java.io.InputStream;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.function.ToLongFunction;
+import java.util.stream.Collectors;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+
+/** Adds up drills of one workload. It reads what each {@code lockstep drill --json} printed, and prints Markdown. */
+public final class DrillTotals {
+
+    private final List<JsonNode> drills;
+    private final StringBuilder text = new StringBuilder();
+
+    private DrillTotals(List<JsonNode> drills) {
+        this.drills = drills;
+    }
+
+    public static void main(String... none) {
+        System.out.print(markdown(System.in));
+    }
+
+    static String markdown(InputStream json) {
+        List<JsonNode> drills = JsonMapper.builder()
+                .build()
+                .readerFor(JsonNode.class)
+                .<JsonNode>readValues(json)
+                .readAll();
+        if (drills.isEmpty()) {
+            throw new IllegalArgumentException("The input is empty; expected the output of lockstep drill --json");
+        }
+        return new DrillTotals(drills).markdown();
+    }
+
+    private String markdown() {
+        text.append("**%d of %d drills were VALID.**".formatted(count(drills, "VALID"), drills.size()));
+        drills.stream()
+                .filter(drill -> !verdict(drill).equals("VALID"))
+                .forEach(drill -> text.append(
+                        " `%s` was %s.".formatted(drill.required("command").asString(), verdict(drill))));
+        JsonNode first = drills.get(0);
+        if (first.has("findings")) {
+            copies();
+        } else {
+            text.append(" The drills had %s failovers, on %s."
+                    .formatted(
+                            sum(drills, "failovers"),
+                            first.required("servers").get(0).asString()));
+            if (first.has("clients")) {
+                clients();
+            } else {
+                caches();
+            }
+        }
+        faults();
+        return text.toString();
+    }
+
+    private void clients() {
+        Map<String, List<JsonNode>> clients = subjects("clients", "violations");
+        row("Calls", clients, client -> client.required("calls").asLong());
+        row(
+                "Calls that failed",
+                clients,
+                client -> client.required("callsFailed").asLong());
+        row(
+                "Durable writes that were not confirmed in time",
+                clients,
+                client -> Math.max(0, client.required("unconfirmed").asLong()));
+    }
+
+    private void caches() {
+        Map<String, List<JsonNode>> caches = subjects("caches", "disagreements");
+        row("Reads", caches, cache -> cache.required("reads").asLong());
+        row("Commits", caches, cache -> cache.required("commits").asLong());
+        row(
+                "Hit rate outside faults, % (median)",
+                caches.values().stream().map(DrillTotals::hitRate).toList());
+    }
+
+    private static String hitRate(List<JsonNode> results) {
+        List<Double> rates = results.stream()
+                .map(cache -> cache.required("calmHits").asDouble())
+                .toList();
+        return number(Math.round(100 * Ratios.median(rates.stream())));
+    }
+
+    /** Begins a table with a column for each client or cache, and a row for each promise that it may have broken. */
+    private Map<String, List<JsonNode>> subjects(String field, String broken) {
+        Map<String, List<JsonNode>> subjects = grouped(field, "name");
+        head("", List.copyOf(subjects.keySet()));
+        row(
+                "Drills with a broken promise",
+                subjects,
+                subject -> verdict(subject).equals("INVALID") ? 1 : 0);
+        for (String promise :
+                drills.get(0).required(field).get(0).required(broken).propertyNames()) {
+            row(
+                    capitalised(promise),
+                    subjects,
+                    subject -> subject.required(broken).path(promise).asLong(0));
+        }
+        return subjects;
+    }
+
+    private void copies() {
+        text.append(" The sources took %s writes. The drills killed `sync` %s times, %s of them during a full copy."
+                .formatted(sum(drills, "writes"), sum(drills, "kills"), sum(drills, "killsInFullCopy")));
+        head("The drills looked for", List.of("Examined", "Found"));
+        grouped("findings", "judge")
+                .forEach((check, findings) ->
+                        row(capitalised(check), List.of(sum(findings, "judged"), sum(findings, "found"))));
+    }
+
+    private void faults() {
+        Map<String, List<JsonNode>> faults = new TreeMap<>(grouped("faults", "kind"));
+        faults.putAll(grouped("databaseFaults", "kind"));
+        text.append(faults.entrySet().stream()
+                .map(fault -> "`" + fault.getKey() + "` " + fault.getValue().size())
+                .collect(Collectors.joining(", ", "\n\nFaults: ", ".\n")));
+    }
+
+    private Map<String, List<JsonNode>> grouped(String field, String by) {
+        return drills.stream()
+                .flatMap(drill -> drill.path(field).valueStream())
+                .collect(Collectors.groupingBy(
+                        each -> each.required(by).asString(), LinkedHashMap::new, Collectors.toList()));
+    }
+
+    private void head(String corner, List<String> columns) {
+        text.append('\n');
+        row(corner, columns);
+        text.append("\n|").append("---|".repeat(1 + columns.size()));
+    }
+
+    private void row(String name, Map<String, List<JsonNode>> subjects, ToLongFunction<JsonNode> figure) {
+        row(
+                name,
+                subjects.values().stream()
+                        .map(results ->
+                                number(results.stream().mapToLong(figure).sum()))
+                        .toList());
+    }
+
+    private void row(String name, List<String> cells) {
+        text.append("\n| ")
+                .append(name)
+                .append(" | ")
+                .append(String.join(" | ", cells))
+                .append(" |");
+    }
+
+    private static long count(List<JsonNode> results, String verdict) {
+        return results.stream()
+                .filter(result -> verdict(result).equals(verdict))
+                .count();
+    }
+
+    private static String verdict(JsonNode result) {
+        return result.required("verdict").asString();
+    }
+
+    private static String sum(List<JsonNode> results, String field) {
+        return number(results.stream()
+                .mapToLong(result -> result.required(field).asLong())
+                .sum());
+    }
+
+    private static String number(long number) {
+        return String.format(Locale.ROOT, "%,d", number);
+    }
+
+    private static String capitalised(String words) {
+        return Character.toUpperCase(words.charAt(0)) + words.substring(1);
+    }
+}

@@ -1,0 +1,155 @@
+package dev.lockstep.bench;
+
+import dev.lockstep.client.Lockstep;
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalServer;
+import dev.lockstep.topology.Deployment;
+import io.lettuce.core.cluster.SlotHash;
+import java.io.PrintStream;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+
+/**
+ * What idle clients cost the servers: at rest, and while a primary is down. The servers do the counting.
+ *
+ * <p>Each client has its own threads and connections, so to a server it looks like an application process.
+ */
+public final class ServerLoad {
+
+    private static final List<Options.Known> OPTIONS = List.of(
+            new Options.Known("--clients", "how many clients to compare with one and with none", 100, 2),
+            new Options.Known("--millis", "how long to count, in milliseconds", 5_000, 1),
+            new Options.Known("--shards", "shards of a cluster; 0 for a Sentinel group", 0, 0));
+
+    /** No failover begins within this time, so the clients search for a primary during the whole count. */
+    private static final Duration DOWN_AFTER = Duration.ofMinutes(2);
+
+    private static final String KEY = "load";
+
+    private ServerLoad() {}
+
+    public static void main(String... arguments) throws InterruptedException {
+        run(Options.parse(ServerLoad.class, OPTIONS, arguments), System.out);
+    }
+
+    /** As from the command line. */
+    static List<Row> run(PrintStream out, String... arguments) throws InterruptedException {
+        return run(Options.read(ServerLoad.class, OPTIONS, arguments), out);
+    }
+
+    /**
+     * What one server counted.
+     *
+     * @param commands per second, as is {@code infos}
+     * @param cpu percent of one core
+     */
+    record Row(
+            String situation, String server, int clients, long connections, double commands, double infos, double cpu) {
+
+        private String markdown() {
+            return String.format(
+                    Locale.ROOT,
+                    "| %s | %s | %d | %d | %,.0f | %s | %.1f |",
+                    situation,
+                    server,
+                    clients,
+                    connections,
+                    commands,
+                    Double.isNaN(infos) ? "" : String.format(Locale.ROOT, "%,.0f", infos),
+                    cpu);
+        }
+    }
+
+    private static List<Row> run(Options options, PrintStream out) throws InterruptedException {
+        int shards = options.number("--shards");
+        LocalRedis plan = shards == 0
+                ? LocalRedis.sentinel().replicas(2).downAfter(DOWN_AFTER)
+                : LocalRedis.cluster().shards(shards).replicas(1).nodeTimeout(DOWN_AFTER);
+        Map<String, List<Row>> bySituationAndServer = new LinkedHashMap<>();
+        for (int clients : List.of(0, 1, options.number("--clients"))) {
+            try (LocalDeployment redis = plan.config("appendonly", "no").start()) {
+                if (clients == 0) {
+                    out.println(redis.serverVersion() + ", " + new Servers(shards, shards == 0 ? 2 : 1) + ".");
+                }
+                for (Row row : measure(redis, clients, options.number("--millis"))) {
+                    bySituationAndServer
+                            .computeIfAbsent(row.situation() + row.server(), key -> new ArrayList<>())
+                            .add(row);
+                }
+            }
+        }
+        List<Row> rows =
+                bySituationAndServer.values().stream().flatMap(List::stream).toList();
+        out.println(
+                "\n| Situation | Server | Clients | Connections | Commands/s | Of them `INFO` | CPU, % of a core |");
+        out.println("|---|---|---|---|---|---|---|");
+        rows.forEach(row -> out.println(row.markdown()));
+        return rows;
+    }
+
+    private static List<Row> measure(LocalDeployment redis, int clients, int millis) throws InterruptedException {
+        boolean cluster = redis.sentinels().isEmpty();
+        LocalServer primary = cluster ? redis.primary(SlotHash.getSlot(KEY)) : redis.primary();
+        Map<String, LocalServer> servers = new LinkedHashMap<>();
+        servers.put("The primary", primary);
+        servers.put("Its replica", redis.replicas(primary).get(0));
+        if (cluster) {
+            servers.put(
+                    "Another primary",
+                    redis.primaries().stream()
+                            .filter(other -> !other.equals(primary))
+                            .findFirst()
+                            .orElseThrow());
+        } else {
+            servers.put("A sentinel", redis.sentinels().get(0));
+        }
+        Deployment deployment = Deployment.parse(redis.uri()).toBuilder()
+                .connectTimeout(Duration.ofSeconds(10))
+                .build();
+        List<Lockstep> connected = new ArrayList<>();
+        try {
+            for (int i = 0; i < clients; i++) {
+                Lockstep client = Lockstep.builder(deployment).connect();
+                connected.add(client);
+                client.primary().sync().set(KEY, "written");
+                client.replica().sync().get(KEY);
+            }
+            List<Row> rows = count("At rest", servers, clients, millis);
+            primary.kill();
+            servers.values().remove(primary);
+            rows.addAll(count("Primary down", servers, clients, millis));
+            return rows;
+        } finally {
+            connected.forEach(Lockstep::close);
+        }
+    }
+
+    private static List<Row> count(String situation, Map<String, LocalServer> servers, int clients, int millis)
+            throws InterruptedException {
+        Thread.sleep(millis); // until the clients have settled, and their code is compiled
+        List<String> names = List.copyOf(servers.keySet());
+        List<Counters> before = servers.values().stream().map(Counters::of).toList();
+        Thread.sleep(millis);
+        List<Counters> after = servers.values().stream().map(Counters::of).toList();
+        List<Row> rows = new ArrayList<>();
+        for (int i = 0; i < names.size(); i++) {
+            Counters from = before.get(i);
+            Counters to = after.get(i);
+            double seconds = (to.nanos() - from.nanos()) / 1e9;
+            rows.add(new Row(
+                    situation,
+                    names.get(i),
+                    clients,
+                    to.connections(),
+                    (to.commands() - from.commands()) / seconds,
+                    (to.infos() - from.infos()) / seconds,
+                    100 * (to.cpuSeconds() - from.cpuSeconds()) / seconds));
+        }
+        return rows;
+    }
+}
