@@ -35,7 +35,7 @@ public final class PriceChange {
             prices.changing(transaction, 17); // the last thing before the commit
             transaction.commit();
         }
-        out.println(prices.get(17)); // 80: so it is for every reader in every process
+        out.println(prices.get(17)); // 80, for every reader in every process
         // [/readme]
     }
 

@@ -103,7 +103,7 @@ class DatabaseRecipesIT {
         // [readme]
         ReadThrough<Integer, Integer> prices = shop.cache(
                 "prices-of-mybatis",
-                // Not closed, since that would close the connection, too.
+                // Do not close this session: that would also close the connection.
                 (connection, id) -> sessions.openSession(connection)
                         .getMapper(Products.class)
                         .price(id),
@@ -114,7 +114,7 @@ class DatabaseRecipesIT {
         // [readme]
         try (SqlSession session = sessions.openSession()) {
             session.getMapper(Products.class).setPrice(17, 80);
-            session.flushStatements(); // what a batch has kept back
+            session.flushStatements(); // sends any statements that are still batched
             prices.changing(session.getConnection(), 17);
             session.commit();
         }
