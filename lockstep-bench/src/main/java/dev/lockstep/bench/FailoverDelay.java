@@ -67,11 +67,7 @@ public final class FailoverDelay {
 
     /** A JVM that has just started on a busy machine may need seconds for its first connection. */
     private static void warmUp(LocalDeployment redis) {
-        Lockstep.builder(Deployment.parse(redis.uri()).toBuilder()
-                        .connectTimeout(Duration.ofSeconds(10))
-                        .build())
-                .connect()
-                .close();
+        Lockstep.builder(Servers.patient(redis).build()).connect().close();
     }
 
     private static LocalRedis servers(boolean cluster) {

@@ -108,9 +108,7 @@ public final class ServerLoad {
         } else {
             servers.put("A sentinel", redis.sentinels().get(0));
         }
-        Deployment deployment = Deployment.parse(redis.uri()).toBuilder()
-                .connectTimeout(Duration.ofSeconds(10))
-                .build();
+        Deployment deployment = Servers.patient(redis).build();
         List<Lockstep> connected = new ArrayList<>();
         try {
             for (int i = 0; i < clients; i++) {

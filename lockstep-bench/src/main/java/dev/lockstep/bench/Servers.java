@@ -2,6 +2,7 @@ package dev.lockstep.bench;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
+import dev.lockstep.topology.Deployment;
 import java.time.Duration;
 
 /**
@@ -27,6 +28,11 @@ record Servers(int shards, int replicas) {
             plan = LocalRedis.standalone();
         }
         return plan.config("appendonly", "no").start();
+    }
+
+    /** A JVM that has just started on a busy machine may need seconds for its first connection. */
+    static Deployment.Builder patient(LocalDeployment servers) {
+        return Deployment.parse(servers.uri()).toBuilder().connectTimeout(Duration.ofSeconds(10));
     }
 
     /** The processor time that a process has had, in seconds; 0 if there is none with this id. */

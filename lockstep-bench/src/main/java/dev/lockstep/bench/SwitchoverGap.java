@@ -4,7 +4,6 @@ import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Switchover;
 import io.lettuce.core.cluster.SlotHash;
 import java.time.Duration;
@@ -58,10 +57,8 @@ public final class SwitchoverGap {
                 ? LocalRedis.cluster().shards(3).replicas(1)
                 : LocalRedis.sentinel().replicas(2).quickDemotion(true);
         try (LocalDeployment redis = plan.password("bench").start();
-                Lockstep cache = Lockstep.builder(Deployment.parse(redis.uri()).toBuilder()
-                                .connectTimeout(Duration.ofSeconds(10)) // a JVM that has just started may need it
-                                .timeout(TIMEOUT)
-                                .build())
+                Lockstep cache = Lockstep.builder(
+                                Servers.patient(redis).timeout(TIMEOUT).build())
                         .connect()) {
             new SwitchoverGap(redis, cache, cluster).run(switchovers);
         }

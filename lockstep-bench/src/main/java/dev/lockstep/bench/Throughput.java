@@ -2,7 +2,6 @@ package dev.lockstep.bench;
 
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.LocalDeployment;
-import dev.lockstep.topology.Deployment;
 import java.io.IOException;
 import java.io.PrintStream;
 import java.time.Duration;
@@ -47,7 +46,7 @@ public final class Throughput {
     private static Evidence run(Options options, PrintStream out) throws InterruptedException, IOException {
         Servers servers = new Servers(options.number("--shards"), options.number("--replicas"));
         try (LocalDeployment deployment = servers.start();
-                Lockstep cache = Lockstep.builder(patient(deployment))
+                Lockstep cache = Lockstep.builder(Servers.patient(deployment).build())
                         .callerRunsLoop(options.number("--callers-loop") == 1)
                         .connect();
                 Peers peers = servers.peers(deployment)) {
@@ -83,12 +82,5 @@ public final class Throughput {
             evidence.write();
             return evidence;
         }
-    }
-
-    /** A JVM that has just started on a busy machine may need seconds for its first connection. */
-    private static Deployment patient(LocalDeployment servers) {
-        return Deployment.parse(servers.uri()).toBuilder()
-                .connectTimeout(Duration.ofSeconds(10))
-                .build();
     }
 }
