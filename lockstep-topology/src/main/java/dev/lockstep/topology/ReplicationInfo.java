@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.InfoText;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.UnaryOperator;

@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.InfoText;
 import io.lettuce.core.RedisException;
 import java.time.Duration;
 import java.util.List;

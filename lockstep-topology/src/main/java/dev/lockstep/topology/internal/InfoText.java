@@ -1,13 +1,13 @@
-package dev.lockstep.topology;
+package dev.lockstep.topology.internal;
 
 import org.jspecify.annotations.Nullable;
 
 /** The text of an INFO reply; finds its lines without splitting it, since one is read per batch of calls. */
-record InfoText(String text) {
+public record InfoText(String text) {
 
     /** The value of the line {@code name:value}; null without such a line. */
     @Nullable
-    String field(String name) {
+    public String field(String name) {
         for (int from = 0; (from = text.indexOf(name, from)) >= 0; from += name.length()) {
             int colon = from + name.length();
             boolean startsLine = from == 0 || text.charAt(from - 1) == '\n';
@@ -19,7 +19,7 @@ record InfoText(String text) {
         return null;
     }
 
-    String required(String name) {
+    public String required(String name) {
         String value = field(name);
         if (value == null || value.isEmpty()) {
             throw new IllegalArgumentException("INFO replication has no " + name
@@ -28,12 +28,12 @@ record InfoText(String text) {
         return value;
     }
 
-    long number(String name, long otherwise) {
+    public long number(String name, long otherwise) {
         String value = field(name);
         return value == null || value.isEmpty() ? otherwise : number(name, value);
     }
 
-    static long number(String name, String value) {
+    public static long number(String name, String value) {
         try {
             return Long.parseLong(value);
         } catch (NumberFormatException e) {
