@@ -1,5 +1,6 @@
 package dev.lockstep.client;
 
+import dev.lockstep.client.internal.call.Freshness;
 import java.time.Duration;
 
 /**
@@ -9,23 +10,14 @@ import java.time.Duration;
  */
 public final class Consistency {
 
-    enum Level {
-        PRIMARY,
-        SESSION,
-        BOUNDED,
-        ANY
-    }
+    private static final Consistency PRIMARY_ONLY = new Consistency(Freshness.PRIMARY);
+    private static final Consistency SEEN_BY_SESSION = new Consistency(Freshness.SESSION);
+    private static final Consistency ANYTHING = new Consistency(new Freshness(Freshness.Level.ANY, Duration.ZERO));
 
-    private static final Consistency PRIMARY_ONLY = new Consistency(Level.PRIMARY, Duration.ZERO);
-    private static final Consistency SEEN_BY_SESSION = new Consistency(Level.SESSION, Duration.ZERO);
-    private static final Consistency ANYTHING = new Consistency(Level.ANY, Duration.ZERO);
+    final Freshness freshness;
 
-    private final Level level;
-    private final Duration bound;
-
-    private Consistency(Level level, Duration bound) {
-        this.level = level;
-        this.bound = bound;
+    private Consistency(Freshness freshness) {
+        this.freshness = freshness;
     }
 
     /** The primary answers. */
@@ -52,7 +44,7 @@ public final class Consistency {
             throw new IllegalArgumentException(
                     "The staleness bound is " + bound + "; expected more than zero, or Consistency.primary()");
         }
-        return new Consistency(Level.BOUNDED, bound);
+        return new Consistency(new Freshness(Freshness.Level.BOUNDED, bound));
     }
 
     /** Any copy answers, however old its data. The only level without a promise. */
@@ -60,21 +52,8 @@ public final class Consistency {
         return ANYTHING;
     }
 
-    Level level() {
-        return level;
-    }
-
-    long boundNanos() {
-        return bound.toNanos();
-    }
-
     @Override
     public String toString() {
-        return switch (level) {
-            case PRIMARY -> "primary";
-            case SESSION -> "session";
-            case BOUNDED -> "boundedStaleness(" + bound.toMillis() + " ms)";
-            case ANY -> "any";
-        };
+        return freshness.toString();
     }
 }

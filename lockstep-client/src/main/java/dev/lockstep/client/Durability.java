@@ -1,5 +1,6 @@
 package dev.lockstep.client;
 
+import dev.lockstep.client.internal.call.Confirmation;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
@@ -12,17 +13,12 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Durability {
 
-    /** The number of replicas that stands for all of them. */
-    static final int ALL = Integer.MAX_VALUE;
-
     private static final Durability NONE = new Durability(0, null);
 
-    private final int replicas;
-    private final @Nullable Duration timeout;
+    final Confirmation confirmation;
 
     private Durability(int replicas, @Nullable Duration timeout) {
-        this.replicas = replicas;
-        this.timeout = timeout;
+        this.confirmation = new Confirmation(replicas, timeout);
     }
 
     /** A write returns once the primary has executed it: a failover may lose it. */
@@ -51,7 +47,7 @@ public final class Durability {
      * confirmed.
      */
     public static Durability allReplicas() {
-        return new Durability(ALL, null);
+        return new Durability(Confirmation.ALL, null);
     }
 
     /**
@@ -62,22 +58,11 @@ public final class Durability {
         if (time.isNegative() || time.isZero()) {
             throw new IllegalArgumentException("The time to confirm a write is " + time + "; expected more than zero");
         }
-        return new Durability(replicas, time);
-    }
-
-    /** How many replicas must hold a write: 0 for none, {@link #ALL} for all. */
-    int demand() {
-        return replicas;
-    }
-
-    /** How long a write may wait for replicas; {@link Long#MAX_VALUE} if nothing is said. */
-    long timeoutNanos() {
-        return timeout == null ? Long.MAX_VALUE : timeout.toNanos();
+        return new Durability(confirmation.replicas(), time);
     }
 
     @Override
     public String toString() {
-        String who = replicas == 0 ? "none" : replicas == ALL ? "allReplicas" : "replicas(" + replicas + ")";
-        return who + (timeout == null ? "" : " within " + Call.text(timeout.toNanos()));
+        return confirmation.toString();
     }
 }

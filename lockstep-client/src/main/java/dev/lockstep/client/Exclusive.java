@@ -1,17 +1,13 @@
 package dev.lockstep.client;
 
+import dev.lockstep.client.internal.call.Policy;
+import dev.lockstep.client.internal.path.ClientCore;
+import dev.lockstep.client.internal.path.ExclusivePath;
 import dev.lockstep.client.lettuce.Facade;
-import dev.lockstep.topology.NodeAddress;
-import io.lettuce.core.ClientOptions;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 import io.lettuce.core.api.sync.RedisCommands;
 import io.lettuce.core.codec.RedisCodec;
-import java.time.Duration;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.locks.LockSupport;
 
 /**
  * A connection to the primary that one caller has to itself: MULTI, WATCH, EXEC, SELECT, WAIT, CLIENT.
@@ -26,58 +22,11 @@ import java.util.concurrent.locks.LockSupport;
  */
 public final class Exclusive<K, V> implements AutoCloseable {
 
-    private static final long POLL_NANOS = 2_000_000;
-
     private final Facade<K, V> facade;
 
-    private Exclusive(Facade<K, V> facade) {
-        this.facade = facade;
-    }
-
-    /** @param slot whose shard's primary it goes to; -1 if there is one shard only */
-    static <K, V> Exclusive<K, V> open(Lockstep lockstep, RedisCodec<K, V> codec, Policy policy, int slot) {
-        long deadline = System.nanoTime() + policy.timeoutNanos();
-        while (true) {
-            ShardRoute shard = lockstep.routes().owner(slot);
-            NodeAddress primary = shard == null ? null : shard.primary().address();
-            if (shard != null && primary != null) {
-                try {
-                    LinkOpener.Made made = connect(lockstep.opener(), primary, deadline);
-                    var path = new ExclusivePath(primary, made, shard, slot, policy, lockstep.deadlines());
-                    return new Exclusive<>(Facade.over(
-                            path,
-                            codec,
-                            Duration.ofNanos(policy.timeoutNanos()),
-                            ClientOptions.create(),
-                            lockstep.resources()));
-                } catch (CompletionException e) {
-                    shard.suspect(primary, "no exclusive connection");
-                }
-            }
-            if (lockstep.routes().isClosed()) {
-                throw new NotSentException("No exclusive connection was opened: this Lockstep is closed");
-            }
-            if (System.nanoTime() - deadline > 0) {
-                throw new NoPrimaryException(
-                        "No exclusive connection was opened within " + Call.text(policy.timeoutNanos()) + ": "
-                                + (shard == null ? lockstep.routes().way(slot).trouble() : shard.trouble()));
-            }
-            LockSupport.parkNanos(POLL_NANOS);
-        }
-    }
-
-    /** Lettuce's own limit needs the event loop, which may be blocked or gone. */
-    private static LinkOpener.Made connect(LinkOpener opener, NodeAddress primary, long deadline) {
-        CompletableFuture<LinkOpener.Made> connecting = opener.connect(primary).toCompletableFuture();
-        try {
-            return connecting
-                    .copy()
-                    .orTimeout(deadline - System.nanoTime(), TimeUnit.NANOSECONDS)
-                    .join();
-        } catch (CompletionException e) {
-            connecting.thenAccept(late -> late.connection().drop());
-            throw e;
-        }
+    /** @param slot of the connection's keys; -1 without a Redis Cluster */
+    Exclusive(ClientCore core, RedisCodec<K, V> codec, Policy policy, int slot) {
+        this.facade = core.facade(ExclusivePath.open(core, policy, slot), codec, policy);
     }
 
     /** Lettuce's blocking API on this connection. */

@@ -1,6 +1,12 @@
 package dev.lockstep.client;
 
-import dev.lockstep.client.lettuce.CallersLoops;
+import dev.lockstep.client.internal.history.Floors;
+import dev.lockstep.client.internal.path.ClientCore;
+import dev.lockstep.client.internal.path.PubSubs;
+import dev.lockstep.client.internal.runtime.Environment;
+import dev.lockstep.client.internal.runtime.Limits;
+import dev.lockstep.client.internal.runtime.SystemScheduler;
+import dev.lockstep.client.internal.runtime.TopologySource;
 import dev.lockstep.client.lettuce.NodeClient;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
@@ -9,25 +15,19 @@ import dev.lockstep.topology.Switchover;
 import dev.lockstep.topology.SwitchoverException;
 import dev.lockstep.topology.Topology;
 import dev.lockstep.topology.TopologyException;
-import dev.lockstep.topology.TopologyListener;
 import dev.lockstep.topology.TopologyWatcher;
+import dev.lockstep.topology.internal.KeySlot;
 import io.lettuce.core.codec.RedisCodec;
 import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
 import io.lettuce.core.resource.ClientResources;
-import io.netty.util.concurrent.DefaultThreadFactory;
-import java.net.InetSocketAddress;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.ExecutorService;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -49,28 +49,14 @@ public final class Lockstep implements AutoCloseable {
 
     private static final Logger log = LoggerFactory.getLogger(Lockstep.class);
 
-    private final Deployment deployment;
-    private final OnRollback onRollback;
-    private final ClientResources resources;
     private final @Nullable NetworkThreads ownThreads;
-    private final NodeClient nodes;
-    private final @Nullable LoneCallers callers;
     private final TopologyWatcher watcher;
-    private final ScheduledExecutorService timer;
-    /** A thread of Netty's kind, so that it never runs an event loop as a lone caller would. */
-    private final ExecutorService queues =
-            Executors.newSingleThreadExecutor(new DefaultThreadFactory("lockstep-call-queues", true));
-
-    private final Deadlines deadlines = new Deadlines();
-    private final Events events;
-    private final Routes routes;
-    private final CommandPath.Shared paths;
-    private final BlockingCommands blockingCommands;
+    private final NodeClient nodes;
+    private final SystemScheduler scheduler = new SystemScheduler();
+    private final Listeners listeners;
+    private final LockstepStats stats;
+    private final ClientCore core;
     private final PubSubs pubSubs;
-    private final LinkOpener opener;
-    private final Floors shared = Floors.shared();
-    private final Trackers trackers = new Trackers();
-    private final Function<String, ShardRoute> shardMaker;
     private final View<String, String> primary;
     private final View<String, String> replica;
     private final View<String, String> session;
@@ -97,10 +83,10 @@ public final class Lockstep implements AutoCloseable {
     }
 
     private Lockstep(Builder builder) {
-        deployment = builder.deployment;
-        onRollback = builder.onRollback;
+        Deployment deployment = builder.deployment;
         ownThreads = builder.resources == null ? NetworkThreads.start() : null;
-        resources = ownThreads == null ? Objects.requireNonNull(builder.resources) : ownThreads.resources();
+        ClientResources resources =
+                ownThreads == null ? Objects.requireNonNull(builder.resources) : ownThreads.resources();
         try {
             watcher = builder.later
                     ? TopologyWatcher.openLater(deployment, resources)
@@ -112,69 +98,32 @@ public final class Lockstep implements AutoCloseable {
             throw e;
         }
         nodes = new NodeClient(resources, deployment.clientOptions());
-        callers = builder.callerRunsLoop ? new LoneCallers(resources, deployment.clientOptions()) : null;
-        timer = Executors.newSingleThreadScheduledExecutor(task -> {
-            Thread thread = new Thread(task, "lockstep-client-timer");
-            thread.setDaemon(true);
-            return thread;
-        });
-        events = new Events(builder.listeners);
-        opener = new LinkOpener(nodes, deployment, timer, callers);
-        routes = new Routes(new Routes.Settings(
-                deployment.mode() == Deployment.Mode.CLUSTER,
-                builder.uncovered,
-                builder.heldCalls,
-                builder.heldBytes,
-                events.stats(),
-                this::redirect,
-                watcher::problem));
-        var around = new ShardRoute.Surroundings(
-                watcher,
-                opener,
-                timer,
-                events,
-                new Scripts(),
-                new Scans(),
-                new SettingsCheck(events),
-                trackers,
-                routes);
-        ShardRoute.Limits limits = new ShardRoute.Limits(
-                builder.heldCalls, builder.heldBytes, builder.journalBytes, builder.replicaPatience.toNanos());
-        shardMaker = name -> new ShardRoute(name, around, limits);
-        pubSubs = new PubSubs(deployment, resources, routes);
-        NodeAddress seed = deployment.seeds().get(0);
-        paths = new CommandPath.Shared(
-                routes,
-                deadlines,
-                new KeyTimeouts(builder.keyTimeouts),
-                InetSocketAddress.createUnresolved(seed.host(), seed.port()),
-                callers);
-        blockingCommands = new BlockingCommands(path(ownPolicy().onRollback(OnRollback.REPORT), StringCodec.UTF8));
-        primary = view(Consistency.primary(), false);
-        replica = view(Consistency.session(), true);
-        session = view(Consistency.session(), false);
-        TopologyListener follow = (before, after) -> follow(after);
-        watcher.addListener(follow);
+        listeners = new Listeners(builder.listeners);
+        stats = new LockstepStats(listeners.counters());
+        int slots = deployment.mode() == Deployment.Mode.CLUSTER ? KeySlot.COUNT : 0;
+        Environment environment = new Environment(
+                deployment,
+                resources,
+                scheduler,
+                node -> nodes.connect(deployment.dataNode(node)),
+                new TopologySource.Watched(watcher, slots),
+                listeners);
+        Limits limits = new Limits(
+                builder.heldCalls, builder.heldBytes, builder.journalBytes, builder.replicaPatience, builder.uncovered);
+        Floors floors = Floors.shared(listeners.rollbacksOf(null));
+        core = new ClientCore(environment, limits, builder.keyTimeouts, builder.onRollback, floors);
+        pubSubs = new PubSubs(deployment, resources, core.routes);
+        primary = new View<>(core, core.policy, StringCodec.UTF8);
+        replica = new View<>(core, core.policy.readingReplicas(true), StringCodec.UTF8);
+        session = new View<>(core, core.policy.readingReplicas(false), StringCodec.UTF8);
+        watcher.addListener((before, after) -> follow(after));
         follow(watcher.current());
-        timer.scheduleWithFixedDelay(
-                this::sweep, Deadlines.SWEEP_MILLIS, Deadlines.SWEEP_MILLIS, TimeUnit.MILLISECONDS);
-        timer.scheduleWithFixedDelay(() -> pubSubs.beat(System.nanoTime()), 1, 1, TimeUnit.SECONDS);
-    }
-
-    private @Nullable Redirect redirect(String error, NodeAddress from) {
-        Redirect read = Redirect.read(error, from, deployment.addressTranslation());
-        return read == null ? null : read.towards(watcher::known);
+        scheduler.every(TimeUnit.SECONDS.toNanos(1), () -> pubSubs.beat(scheduler.now()));
     }
 
     private void follow(Topology topology) {
-        routes.follow(topology, shardMaker);
+        core.routes.follow(topology);
         pubSubs.follow();
-    }
-
-    private void sweep() {
-        if (deadlines.sweep(System.nanoTime()) > 0) {
-            routes.sweep();
-        }
     }
 
     /** Reads and writes on the primary. */
@@ -200,7 +149,7 @@ public final class Lockstep implements AutoCloseable {
 
     /** A session of its own, which has seen nothing yet. */
     public Session newSession() {
-        return new Session(this, false);
+        return new Session(core, listeners, false);
     }
 
     /**
@@ -208,7 +157,7 @@ public final class Lockstep implements AutoCloseable {
      * written or read, and they see what it writes. Its token is only about what it has seen itself.
      */
     public Session newJoinedSession() {
-        return new Session(this, true);
+        return new Session(core, listeners, true);
     }
 
     /**
@@ -217,15 +166,8 @@ public final class Lockstep implements AutoCloseable {
      */
     public Session newSession(SessionToken token) {
         Session continued = newSession();
-        takeOn(token, continued);
+        continued.continueFrom(token);
         return continued;
-    }
-
-    void takeOn(SessionToken token, Session session) {
-        if (routes.all().isEmpty()) { // nobody could say yet what of it is still there
-            watcher.awaitPrimary();
-        }
-        new SeenElsewhere(token.seen(), routes).takenOnBy(session.floors());
     }
 
     /**
@@ -240,20 +182,7 @@ public final class Lockstep implements AutoCloseable {
 
     /** An exclusive connection with keys and values of other types; as {@link #exclusive()}. */
     public <K, V> Exclusive<K, V> exclusive(RedisCodec<K, V> codec) {
-        return exclusive(codec, ownPolicy());
-    }
-
-    <K, V> Exclusive<K, V> exclusive(RedisCodec<K, V> codec, Policy policy) {
-        if (routes.sharded()) {
-            throw new UnsupportedOperationException(
-                    "An exclusive connection to a Redis Cluster serves the keys of one slot:"
-                            + " use exclusive(key) with one of the keys, and give all of them a common hash tag");
-        }
-        return Exclusive.open(this, codec, policy, -1);
-    }
-
-    private Policy ownPolicy() {
-        return policy(Consistency.primary(), false, shared);
+        return primary.codec(codec).exclusive();
     }
 
     /**
@@ -266,15 +195,7 @@ public final class Lockstep implements AutoCloseable {
 
     /** As {@link #exclusive(String)}, with keys and values of other types. */
     public <K, V> Exclusive<K, V> exclusive(RedisCodec<K, V> codec, K key) {
-        return exclusive(codec, key, ownPolicy());
-    }
-
-    <K, V> Exclusive<K, V> exclusive(RedisCodec<K, V> codec, K key, Policy policy) {
-        return Exclusive.open(this, codec, policy, slotOf(codec, key));
-    }
-
-    private <K> int slotOf(RedisCodec<K, ?> codec, K key) {
-        return routes.sharded() ? SlotPath.slot(codec, key) : -1;
+        return primary.codec(codec).exclusive(key);
     }
 
     /**
@@ -302,12 +223,12 @@ public final class Lockstep implements AutoCloseable {
 
     /** As {@link #pubSub(String)}, with channels and messages of other types. */
     public <K, V> StatefulRedisPubSubConnection<K, V> pubSub(RedisCodec<K, V> codec, K shardChannel) {
-        return pubSubs.open(codec, slotOf(codec, shardChannel));
+        return pubSubs.open(codec, core.slotOf(codec, shardChannel));
     }
 
     /** What happened since the start. */
     public LockstepStats stats() {
-        return events.stats();
+        return stats;
     }
 
     /** The deployment as it was last observed. */
@@ -344,89 +265,23 @@ public final class Lockstep implements AutoCloseable {
     /** Ends all calls that are still open, then closes every connection. */
     @Override
     public void close() {
-        if (routes.isClosed()) {
+        if (core.routes.isClosed()) {
             return;
         }
         watcher.close();
-        routes.close();
+        core.routes.close();
         pubSubs.close();
-        timer.shutdownNow();
-        queues.shutdown();
+        scheduler.close();
         nodes.close();
-        if (callers != null) {
-            callers.close();
-        }
-        deadlines.endAll("before Lockstep was closed");
-        if (ownThreads != null) {
-            ownThreads.endTimers();
-        }
-        if (callers != null) {
-            callers.closeLoops();
-        }
+        core.deadlines.endAll("before Lockstep was closed");
         if (ownThreads != null) {
             ownThreads.close();
         }
     }
 
-    private View<String, String> view(Consistency consistency, boolean waitForReplica) {
-        return new View<>(this, policy(consistency, waitForReplica, shared), StringCodec.UTF8);
-    }
-
-    Policy policy(Consistency consistency, boolean waitForReplica, Floors floors) {
-        return new Policy(
-                consistency,
-                waitForReplica,
-                deployment.timeout().toNanos(),
-                Durability.none(),
-                RepairPolicy.REPORT,
-                onRollback,
-                floors);
-    }
-
-    CommandPath path(Policy policy, RedisCodec<?, ?> codec) {
-        return new CommandPath(paths, policy, codec);
-    }
-
-    CallQueue newQueue() {
-        return new CallQueue(blockingCommands, queues);
-    }
-
-    Floors sharedFloors() {
-        return shared;
-    }
-
-    Routes routes() {
-        return routes;
-    }
-
-    Trackers trackers() {
-        return trackers;
-    }
-
-    /** Somebody has begun to keep values, or has ceased to. */
-    void followTrackers() {
-        routes.all().forEach(shard -> shard.tracked().follow());
-    }
-
-    LinkOpener opener() {
-        return opener;
-    }
-
-    Deadlines deadlines() {
-        return deadlines;
-    }
-
-    Duration defaultTimeout() {
-        return deployment.timeout();
-    }
-
-    ClientResources resources() {
-        return resources;
-    }
-
     @Override
     public String toString() {
-        return "Lockstep[" + deployment + "]";
+        return "Lockstep[" + core.environment.deployment() + "]";
     }
 
     /** What a {@link Lockstep} is made from. Not thread-safe. */
@@ -443,7 +298,6 @@ public final class Lockstep implements AutoCloseable {
         private Duration replicaPatience = Duration.ofMillis(500);
         private @Nullable ClientResources resources;
         private boolean later;
-        private boolean callerRunsLoop;
 
         private Builder(Deployment deployment) {
             this.deployment = deployment;
@@ -517,18 +371,12 @@ public final class Lockstep implements AutoCloseable {
         }
 
         /**
-         * Whether a thread that makes blocking calls while no other thread makes any sends and receives them itself, instead of
-         * waking an event loop for that: a lone caller is faster then. The connections to primaries and replicas get event
-         * loops of their own for it, beside those of the {@link #clientResources}. Listeners may then be called on the
-         * thread of a caller, who may hold locks. Default: false.
+         * Does nothing.
          *
-         * @throws IllegalStateException if this release of Netty, or its transport, does not allow that
+         * @deprecated the event loop makes all calls. To make many calls from one thread, use {@link View#batch} or {@link View#async()}
          */
+        @Deprecated
         public Builder callerRunsLoop(boolean choice) {
-            if (choice) {
-                CallersLoops.check();
-            }
-            callerRunsLoop = choice;
             return this;
         }
 

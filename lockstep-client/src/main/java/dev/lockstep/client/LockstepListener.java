@@ -2,7 +2,7 @@ package dev.lockstep.client;
 
 /**
  * Told of what happens behind the calls. All methods are called from internal threads, which must not be blocked; what
- * they throw is logged. With {@link Lockstep.Builder#callerRunsLoop}, they may also be called from a thread that makes a call.
+ * they throw is logged.
  */
 public interface LockstepListener {
 

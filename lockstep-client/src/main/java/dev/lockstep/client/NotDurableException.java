@@ -31,7 +31,7 @@ public final class NotDurableException extends RedisException {
     private final transient List<Lacking> lacking;
     private final boolean lost;
 
-    NotDurableException(String message, List<NodeAddress> holders, List<Lacking> lacking, boolean lost) {
+    public NotDurableException(String message, List<NodeAddress> holders, List<Lacking> lacking, boolean lost) {
         super(message);
         this.holders = List.copyOf(holders);
         this.lacking = List.copyOf(lacking);

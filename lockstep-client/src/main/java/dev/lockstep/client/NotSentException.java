@@ -8,11 +8,11 @@ import io.lettuce.core.RedisException;
  */
 public class NotSentException extends RedisException {
 
-    NotSentException(String message) {
+    public NotSentException(String message) {
         super(message);
     }
 
-    NotSentException(String message, Throwable cause) {
+    public NotSentException(String message, Throwable cause) {
         super(message, cause);
     }
 }

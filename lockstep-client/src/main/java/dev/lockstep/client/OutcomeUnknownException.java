@@ -8,7 +8,7 @@ import io.lettuce.core.RedisException;
  */
 public final class OutcomeUnknownException extends RedisException {
 
-    OutcomeUnknownException(String message) {
+    public OutcomeUnknownException(String message) {
         super(message);
     }
 }

@@ -23,7 +23,7 @@ public final class PartlyFailedException extends RedisException {
 
     private final transient List<Failure> failures;
 
-    PartlyFailedException(String command, int parts, List<Failure> failures) {
+    public PartlyFailedException(String command, int parts, List<Failure> failures) {
         super(text(command, parts, failures), failures.get(0).why());
         this.failures = List.copyOf(failures);
         failures.stream().skip(1).forEach(failure -> addSuppressed(failure.why()));

@@ -6,11 +6,11 @@ package dev.lockstep.client;
  */
 public class RefusedException extends NotSentException {
 
-    RefusedException(String message) {
+    public RefusedException(String message) {
         super(message);
     }
 
-    RefusedException(String message, Throwable cause) {
+    public RefusedException(String message, Throwable cause) {
         super(message, cause);
     }
 }

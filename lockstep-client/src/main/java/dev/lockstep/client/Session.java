@@ -1,14 +1,10 @@
 package dev.lockstep.client;
 
-import dev.lockstep.topology.Position;
+import dev.lockstep.client.internal.call.Policy;
+import dev.lockstep.client.internal.history.Floors;
+import dev.lockstep.client.internal.path.ClientCore;
+import dev.lockstep.client.internal.path.SessionPositions;
 import io.lettuce.core.codec.StringCodec;
-import java.time.Duration;
-import java.util.LinkedHashMap;
-import java.util.Map;
-import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 
 /**
  * One caller's line of sight: its reads show its own writes and never go back in time, whichever copy answers.
@@ -17,18 +13,19 @@ import java.util.concurrent.TimeoutException;
  */
 public final class Session {
 
-    private final Lockstep lockstep;
-    private final Floors floors;
+    private final ClientCore core;
+    private final Policy policy;
 
-    /** @param joined whether it shares its sight with the views of {@code lockstep} */
-    Session(Lockstep lockstep, boolean joined) {
-        this.lockstep = lockstep;
-        this.floors = Floors.of(this, joined ? lockstep.sharedFloors() : null);
+    /** @param joined whether the session and the client's own views see each other's writes and reads */
+    Session(ClientCore core, Listeners listeners, boolean joined) {
+        this.core = core;
+        this.policy = core.policy.ofSession(
+                Floors.ofSession(listeners.rollbacksOf(this), joined ? core.policy.floors() : null));
     }
 
     /** Writes and reads on the primary, remembered by this session. */
     public View<String, String> primary() {
-        return view(Consistency.primary(), false);
+        return new View<>(core, policy, StringCodec.UTF8);
     }
 
     /**
@@ -36,20 +33,16 @@ public final class Session {
      * writes go to the primary.
      */
     public View<String, String> replica() {
-        return view(Consistency.session(), true);
+        return new View<>(core, policy.readingReplicas(true), StringCodec.UTF8);
     }
 
     /** Reads from whichever copy has caught up with this session now; writes go to the primary. */
     public View<String, String> session() {
-        return view(Consistency.session(), false);
-    }
-
-    private View<String, String> view(Consistency consistency, boolean waitForReplica) {
-        return new View<>(lockstep, lockstep.policy(consistency, waitForReplica, floors), StringCodec.UTF8);
+        return new View<>(core, policy.readingReplicas(false), StringCodec.UTF8);
     }
 
     Floors floors() {
-        return floors;
+        return policy.floors();
     }
 
     /**
@@ -57,12 +50,12 @@ public final class Session {
      * {@link Lockstep#newSession(SessionToken)} from the start.
      */
     public void continueFrom(SessionToken token) {
-        lockstep.takeOn(token, this);
+        new SessionPositions(core, floors()).continueFrom(token.seen());
     }
 
     /** Whether a write of this session was executed. */
     public boolean hasWritten() {
-        return floors.hasWritten();
+        return floors().hasWritten();
     }
 
     /**
@@ -73,43 +66,6 @@ public final class Session {
      * @throws StaleReadException if the position does not become known within the default timeout
      */
     public SessionToken token() {
-        Map<String, Position> seen = new LinkedHashMap<>();
-        for (ShardRoute shard : lockstep.routes().all()) {
-            String label =
-                    lockstep.routes().label(shard); // before the position, which must cover what came with its slots
-            Floor floor = floors.of(shard);
-            for (Mark mark = floor.unknown(floor.allKeys()); mark != null; mark = floor.unknown(floor.allKeys())) {
-                await(shard, mark);
-            }
-            Position position = floor.known(floor.allKeys(), shard.lineage());
-            Mark arrival = shard.arrival();
-            if (position != null && arrival != null) {
-                await(shard, arrival);
-                position = Floor.further(position, arrival.position(), shard.lineage());
-            }
-            if (position != null) {
-                seen.put(label, position);
-            }
-        }
-        return new SessionToken(seen);
-    }
-
-    private void await(ShardRoute shard, Mark mark) {
-        Duration patience = lockstep.defaultTimeout();
-        CompletableFuture<Void> settled = new CompletableFuture<>();
-        mark.whenSettled(() -> settled.complete(null));
-        shard.primary().demand();
-        try {
-            settled.get(patience.toMillis(), TimeUnit.MILLISECONDS);
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
-        } catch (ExecutionException | TimeoutException e) {
-            // told below
-        }
-        if (mark.position() == null) {
-            throw new StaleReadException("The session's position in shard " + shard.name()
-                    + " did not become known within " + patience.toMillis() + " ms: "
-                    + shard.primary().trouble() + ". Try again once there is a primary");
-        }
+        return new SessionToken(new SessionPositions(core, floors()).seen());
     }
 }

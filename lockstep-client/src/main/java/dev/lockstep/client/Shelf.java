@@ -1,5 +1,6 @@
 package dev.lockstep.client;
 
+import dev.lockstep.client.internal.history.Floors;
 import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
@@ -16,14 +17,14 @@ final class Shelf<V> {
      * before the change, though it arrives after it. */
 
     private final ConcurrentMap<Object, Tracked<V>> kept;
-    private final AtomicLong statements;
+    private final AtomicLong reports;
     final LongAdder changed = new LongAdder();
     final LongAdder lapsed = new LongAdder();
 
-    /** @param statements how many primaries have made, on all connections together */
-    Shelf(ConcurrentMap<Object, Tracked<V>> kept, AtomicLong statements) {
+    /** @param reports how many primaries have made, on all connections together */
+    Shelf(ConcurrentMap<Object, Tracked<V>> kept, AtomicLong reports) {
         this.kept = kept;
-        this.statements = statements;
+        this.reports = reports;
     }
 
     /**
@@ -33,7 +34,7 @@ final class Shelf<V> {
      */
     @Nullable
     Tracked<V> current(Object name, long now, @Nullable Floors session) {
-        long number = statements.get(); // before the value is looked up: see Tracked
+        long number = reports.get(); // before the value is looked up: see Tracked
         Tracked<V> found = kept.get(name);
         if (found == null) {
             return null;

@@ -8,7 +8,7 @@ import io.lettuce.core.RedisException;
  */
 public final class StaleReadException extends RedisException {
 
-    StaleReadException(String message) {
+    public StaleReadException(String message) {
         super(message);
     }
 }

@@ -1,5 +1,8 @@
 package dev.lockstep.client;
 
+import dev.lockstep.client.internal.history.Floors;
+import dev.lockstep.client.internal.history.ReuseTerms;
+import dev.lockstep.client.internal.history.TrackingPeriod;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -11,49 +14,41 @@ import org.jspecify.annotations.Nullable;
  * @param <V> value type
  */
 public final class Tracked<V> {
-    /* The connection that brings the values brings the changes too. So a statement of the primary on it, "I stand at p", says
+    /* The connection that brings the values brings the changes too. So a report of the primary on it, "I stand at p", says
      * that all changes up to p have arrived, and every value that is still kept is what the primary had at p. Hence:
      *
-     *   lease          The statement was asked for at most so long ago: a primary that is frozen or cut off makes no more.
+     *   lease          The report was asked for at most so long ago: a primary that is frozen or cut off makes no more.
      *   session        All that the session has seen is at or before p: its own writes, what it read elsewhere, a token.
-     *   failover       The statement's lineage is that in which calls are answered now.
+     *   failover       The report's lineage is that in which calls are answered now.
      *   moved slot     The slot is where it was, and was nowhere else meanwhile.
-     *   order          The statement was there before the value was looked up, or else a change that it covers may have
+     *   order          The report was there before the value was looked up, or else a change that it covers may have
      *                  taken the value away just after it was found. */
 
     private final @Nullable V value;
 
-    // The warrant, taken apart: a hit costs no more than a few look-ups in memory. Without an era it is a mere place.
-    private final @Nullable Era era;
-    private final Warrant.@Nullable Terms terms;
+    // A copy of the terms, which saves each hit a look-up in memory. A mere place has no period.
+    private final @Nullable TrackingPeriod period;
+    private final ReuseTerms.@Nullable Seen seen;
+    private final long leaseNanos;
     private final long until;
     private final int slot;
     private final int moves;
     private final int bucket;
 
-    Tracked(@Nullable V value, Warrant warrant) {
+    Tracked(@Nullable V value, @Nullable ReuseTerms terms) {
         this.value = value;
-        this.era = warrant.era();
-        this.terms = warrant.terms();
-        this.until = warrant.until();
-        this.slot = warrant.slot();
-        this.moves = warrant.moves();
-        this.bucket = warrant.bucket();
-    }
-
-    private Tracked() {
-        this.value = null;
-        this.era = null;
-        this.terms = null;
-        this.until = 0;
-        this.slot = 0;
-        this.moves = 0;
-        this.bucket = 0;
+        this.period = terms == null ? null : terms.period();
+        this.seen = terms == null ? null : terms.seen();
+        this.leaseNanos = terms == null ? 0 : terms.leaseNanos();
+        this.until = terms == null ? 0 : terms.until();
+        this.slot = terms == null ? 0 : terms.slot();
+        this.moves = terms == null ? 0 : terms.moves();
+        this.bucket = terms == null ? 0 : terms.bucket();
     }
 
     /** What stands for a value that was asked for and is not there yet. */
     static <V> Tracked<V> placeholder() {
-        return new Tracked<>();
+        return new Tracked<>(null, null);
     }
 
     /** The value; null if the key did not exist. */
@@ -66,7 +61,7 @@ public final class Tracked<V> {
      * Null if it may not be returned any more.
      */
     public @Nullable String history() {
-        Era.Statement latest = era == null ? null : era.latest();
+        TrackingPeriod.Report latest = period == null ? null : period.latest();
         return latest == null ? null : latest.position().history();
     }
 
@@ -74,29 +69,29 @@ public final class Tracked<V> {
      * Whether the value may be returned now.
      *
      * @param now when it was asked for
-     * @param number of a statement that was made before the value was looked up
+     * @param number of a report that was made before the value was looked up
      * @param session that must have seen nothing newer, either; null for none but the reader's own
      */
     boolean holds(long now, long number, @Nullable Floors session) {
-        if (era == null || terms == null) {
+        if (period == null) {
             return false;
         }
-        Era.Statement latest = era.latest();
+        TrackingPeriod.Report latest = period.latest();
         if (latest == null || latest.number() > number) {
             return false;
         }
-        Warrant.Seen seen = terms.seen();
+
         return now - until < 0
-                && now - latest.askedAt() < terms.leaseNanos()
-                && Objects.equals(latest.lineage(), era.ground.lineage())
-                && era.ground.owns(slot, moves)
+                && now - latest.askedAt() < leaseNanos
+                && Objects.equals(latest.lineage(), period.shard.lineage())
+                && period.shard.owns(slot, moves)
                 && (seen == null || seen.isCoveredBy(latest, bucket))
-                && (session == null || era.ground.hasShown(latest, session));
+                && (session == null || period.shard.isCovered(session, latest));
     }
 
     /** Whether the primary has not told in time where it stands. */
     boolean isLapsed(long now) {
-        Era.Statement latest = era == null ? null : era.latest();
-        return latest != null && terms != null && now - latest.askedAt() >= terms.leaseNanos();
+        TrackingPeriod.Report latest = period == null ? null : period.latest();
+        return latest != null && now - latest.askedAt() >= leaseNanos;
     }
 }

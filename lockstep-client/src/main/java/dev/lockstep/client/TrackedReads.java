@@ -1,5 +1,14 @@
 package dev.lockstep.client;
 
+import dev.lockstep.client.internal.call.Call;
+import dev.lockstep.client.internal.call.Freshness;
+import dev.lockstep.client.internal.call.KeepRequest;
+import dev.lockstep.client.internal.command.CommandTraits;
+import dev.lockstep.client.internal.command.Request;
+import dev.lockstep.client.internal.history.ReuseTerms;
+import dev.lockstep.client.internal.near.Trackers;
+import dev.lockstep.client.internal.path.ClientCore;
+import dev.lockstep.client.internal.path.CommandPath;
 import io.lettuce.core.codec.RedisCodec;
 import io.lettuce.core.output.MapOutput;
 import io.lettuce.core.output.ValueOutput;
@@ -15,7 +24,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentMap;
-import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
@@ -31,13 +39,13 @@ import org.jspecify.annotations.Nullable;
  */
 public final class TrackedReads<K, V> implements AutoCloseable {
 
-    private final Lockstep lockstep;
+    private final ClientCore core;
     private final RedisCodec<K, ?> codec;
     private final Question<K, V> question;
     private final CommandPath path;
-    private final Trackers trackers;
+    private final Trackers.Reader reader = new Reader();
     private final Shelf<V> shelf;
-    private final boolean ofSession;
+
     private final long leaseNanos;
     private final long ageNanos;
     private final LongAdder losses = new LongAdder();
@@ -113,16 +121,14 @@ public final class TrackedReads<K, V> implements AutoCloseable {
             ConcurrentMap<Object, Tracked<V>> kept,
             Duration lease,
             Duration age) {
-        Consistency consistency = view.policy().consistency();
-        if (consistency.level() == Consistency.Level.PRIMARY) {
+        if (!view.policy().readsReplicas()) {
             throw new IllegalArgumentException(
                     "A near cache cannot be as fresh as Consistency.primary() promises: the invalidation"
                             + " may arrive after the reply to a write. Use session(), replica(), or"
                             + " reading(Consistency.boundedStaleness(…))");
         }
         TrackedReads<K, V> reads = new TrackedReads<>(view, question, kept, lease, age);
-        reads.trackers.add(reads);
-        reads.lockstep.followTrackers();
+        reads.core.routes.track(reads.reader);
         return reads;
     }
 
@@ -133,27 +139,25 @@ public final class TrackedReads<K, V> implements AutoCloseable {
             Duration lease,
             Duration age) {
         this.question = question;
-        Consistency consistency = view.policy().consistency();
-        lockstep = view.lockstep();
+        Freshness freshness = view.policy().freshness();
+        core = view.core();
         codec = view.codec();
-        path = lockstep.path(view.policy(), codec);
-        trackers = lockstep.trackers();
-        shelf = new Shelf<>(kept, trackers.statements());
-        ofSession = consistency.level() == Consistency.Level.SESSION;
-        leaseNanos = consistency.level() == Consistency.Level.BOUNDED
-                ? Math.min(lease.toNanos(), consistency.boundNanos())
+        path = core.path(view.policy(), codec);
+        shelf = new Shelf<>(kept, core.routes.trackers.reports());
+        leaseNanos = freshness.level() == Freshness.Level.BOUNDED
+                ? Math.min(lease.toNanos(), freshness.bound().toNanos())
                 : lease.toNanos();
         ageNanos = age.toNanos();
     }
 
     /** What is kept for a key, if it may be returned now; else null. Asks nobody. */
     public @Nullable Tracked<V> current(K key) {
-        return closed ? null : shelf.current(name(key), System.nanoTime(), null);
+        return closed ? null : shelf.current(name(key), core.now(), null);
     }
 
     /** As {@link #current(Object)}, for a session that may have seen more than the view: null if the value may be too old for it. */
     public @Nullable Tracked<V> current(K key, Session session) {
-        return closed ? null : shelf.current(name(key), System.nanoTime(), session.floors());
+        return closed ? null : shelf.current(name(key), core.now(), session.floors());
     }
 
     /**
@@ -162,11 +166,11 @@ public final class TrackedReads<K, V> implements AutoCloseable {
      * timeout; do not block in its callbacks.
      */
     public CompletionStage<@Nullable V> read(K key) {
-        return read(key, ownName(key), System.nanoTime());
+        return read(key, ownName(key), core.now());
     }
 
     private CompletionStage<@Nullable V> read(K key, Object name, long askedAt) {
-        UnderWay<V> mine = new UnderWay<>(System.nanoTime(), new CompletableFuture<>());
+        UnderWay<V> mine = new UnderWay<>(core.now(), new CompletableFuture<>());
         UnderWay<V> other = closed ? null : underWay.putIfAbsent(name, mine);
         if (other == null) {
             return read(key, askedAt).whenComplete((value, failure) -> {
@@ -200,7 +204,7 @@ public final class TrackedReads<K, V> implements AutoCloseable {
             return command;
         }
         Call call = path.call(
-                command, request, CommandTraits.of(command), lockstep.routes().sharded() ? request.firstSlot() : -1);
+                command, request, CommandTraits.of(command), core.routes.sharded() ? request.firstSlot() : -1);
         call.deadline = askedAt + call.policy.timeoutNanos();
         if (closed || !survivesCodec(key, request)) {
             path.submit(call, null);
@@ -208,11 +212,11 @@ public final class TrackedReads<K, V> implements AutoCloseable {
         }
         Object name = ownName(key);
         Tracked<V> place = shelf.reserve(name);
-        Fill fill = new Fill(this);
-        call.fill = fill;
+        KeepRequest keep = new KeepRequest(leaseNanos, ageNanos);
+        call.keep = keep;
         CompletionStage<@Nullable V> read = command.thenApply(question::answer).whenComplete((value, failure) -> {
-            Warrant warrant = failure == null ? fill.warrant() : null;
-            shelf.arrived(name, place, warrant == null ? null : new Tracked<>(value, warrant));
+            ReuseTerms terms = failure == null ? keep.terms() : null;
+            shelf.arrived(name, place, terms == null ? null : new Tracked<>(value, terms));
         });
         path.submit(call, null);
         return read;
@@ -261,35 +265,31 @@ public final class TrackedReads<K, V> implements AutoCloseable {
         return shelf.lapsed.sum();
     }
 
-    long leaseNanos() {
-        return leaseNanos;
-    }
-
-    /** When a value expires that was asked for then and lives so long at the server. */
-    long until(long askedAt, long ttlMillis) {
-        return askedAt + Math.min(ageNanos, TimeUnit.MILLISECONDS.toNanos(ttlMillis)); // saturates
-    }
-
-    Warrant.Terms terms(Floor floor) {
-        return new Warrant.Terms(leaseNanos, ofSession ? floor : null);
-    }
-
-    void changed(ByteBuffer key) {
-        Object name = readName(key);
-        if (name != null) {
-            shelf.changed(name);
+    /** Keeps the methods that the lanes call out of the public API. */
+    private final class Reader implements Trackers.Reader {
+        @Override
+        public long leaseNanos() {
+            return leaseNanos;
         }
-    }
 
-    void lost() {
-        losses.increment();
+        @Override
+        public void changed(ByteBuffer key) {
+            Object name = readName(key);
+            if (name != null) {
+                shelf.changed(name);
+            }
+        }
+
+        @Override
+        public void lost() {
+            losses.increment();
+        }
     }
 
     /** Keeps nothing any more. Reads go on as those of the view. */
     @Override
     public void close() {
         closed = true;
-        trackers.remove(this);
-        lockstep.followTrackers();
+        core.routes.untrack(reader);
     }
 }

@@ -1,8 +1,12 @@
 package dev.lockstep.client;
 
+import dev.lockstep.client.internal.call.Policy;
+import dev.lockstep.client.internal.path.Batch;
+import dev.lockstep.client.internal.path.ClientCore;
+import dev.lockstep.client.internal.path.ViewConnection;
+import dev.lockstep.client.internal.runtime.Durations;
 import dev.lockstep.client.lettuce.Batched;
 import dev.lockstep.client.lettuce.Facade;
-import io.lettuce.core.ClientOptions;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 import io.lettuce.core.api.sync.RedisCommands;
@@ -30,13 +34,13 @@ import org.jspecify.annotations.Nullable;
  */
 public final class View<K, V> {
 
-    private final Lockstep lockstep;
+    private final ClientCore core;
     private final Policy policy;
     private final RedisCodec<K, V> codec;
     private volatile @Nullable Facade<K, V> facade;
 
-    View(Lockstep lockstep, Policy policy, RedisCodec<K, V> codec) {
-        this.lockstep = lockstep;
+    View(ClientCore core, Policy policy, RedisCodec<K, V> codec) {
+        this.core = core;
         this.policy = policy;
         this.codec = codec;
     }
@@ -70,7 +74,7 @@ public final class View<K, V> {
      * @return the answers in the order of the calls; for one that failed, its exception
      */
     public List<@Nullable Object> batch(Consumer<RedisAsyncCommands<K, V>> calls) {
-        Batch batch = new Batch(lockstep.path(policy, codec), lockstep.newQueue());
+        Batch batch = new Batch(core.path(policy, codec), core.newQueue());
         calls.accept(new Batched.Commands<>(facade(), codec, batch::add));
         return batch.run();
     }
@@ -90,32 +94,32 @@ public final class View<K, V> {
 
     /** The same view with another freshness of reads. */
     public View<K, V> reading(Consistency consistency) {
-        return new View<>(lockstep, policy.reading(consistency), codec);
+        return new View<>(core, policy.reading(consistency.freshness), codec);
     }
 
     /** The same view with another timeout for its calls, waiting out a failover included; kept to within some 5 ms. */
     public View<K, V> within(Duration timeout) {
-        return new View<>(lockstep, policy.within(timeout), codec);
+        return new View<>(core, policy.within(timeout), codec);
     }
 
     /** The same view with another durability of writes: a write returns only once so many replicas hold it. */
     public View<K, V> writing(Durability durability) {
-        return new View<>(lockstep, policy.writing(durability), codec);
+        return new View<>(core, policy.writing(durability.confirmation), codec);
     }
 
     /** The same view with another way to deal with acknowledged writes that a failover took back. */
     public View<K, V> repairing(RepairPolicy choice) {
-        return new View<>(lockstep, policy.repairing(choice), codec);
+        return new View<>(core, policy.repairing(choice), codec);
     }
 
     /** The same view, which fails its next read, or only reports, when a failover took back what its session had seen. */
     public View<K, V> onRollback(OnRollback choice) {
-        return new View<>(lockstep, policy.onRollback(choice), codec);
+        return new View<>(core, policy.onRollback(choice), codec);
     }
 
     /** The same view with keys and values of other types. */
     public <A, B> View<A, B> codec(RedisCodec<A, B> other) {
-        return new View<>(lockstep, policy, other);
+        return new View<>(core, policy, other);
     }
 
     /** The same view with keys and values as bytes. */
@@ -128,16 +132,21 @@ public final class View<K, V> {
      * and durability: a transaction returns from its EXEC once so many replicas hold it.
      */
     public Exclusive<K, V> exclusive() {
-        return lockstep.exclusive(codec, policy);
+        if (core.routes.sharded()) {
+            throw new UnsupportedOperationException(
+                    "An exclusive connection to a Redis Cluster serves the keys of one slot:"
+                            + " use exclusive(key) with one of the keys, and give all of them a common hash tag");
+        }
+        return new Exclusive<>(core, codec, policy, -1);
     }
 
     /** As {@link #exclusive()}, to the primary that owns {@code key}: what a Redis Cluster needs. */
     public Exclusive<K, V> exclusive(K key) {
-        return lockstep.exclusive(codec, key, policy);
+        return new Exclusive<>(core, codec, policy, core.slotOf(codec, key));
     }
 
-    Lockstep lockstep() {
-        return lockstep;
+    ClientCore core() {
+        return core;
     }
 
     Policy policy() {
@@ -159,18 +168,13 @@ public final class View<K, V> {
     }
 
     private Facade<K, V> make(boolean shared) {
-        return Facade.over(
-                new ViewConnection(lockstep.path(policy, codec), lockstep.newQueue(), shared),
-                codec,
-                Duration.ofNanos(policy.timeoutNanos()),
-                ClientOptions.create(),
-                lockstep.resources());
+        return core.facade(new ViewConnection(core.path(policy, codec), core.newQueue(), shared), codec, policy);
     }
 
     @Override
     public String toString() {
-        return "View[reads " + policy.consistency() + (policy.waitForReplica() ? " from a replica" : "") + ", writes "
-                + policy.durability() + ", within "
-                + Call.text(policy.timeoutNanos()) + "]";
+        return "View[reads " + policy.freshness() + (policy.waitForReplica() ? " from a replica" : "") + ", writes "
+                + policy.confirmation() + ", within "
+                + Durations.text(policy.timeoutNanos()) + "]";
     }
 }

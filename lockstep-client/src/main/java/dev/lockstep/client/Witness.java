@@ -1,5 +1,15 @@
 package dev.lockstep.client;
 
+import dev.lockstep.client.internal.call.Call;
+import dev.lockstep.client.internal.call.Freshness;
+import dev.lockstep.client.internal.call.Witnessed;
+import dev.lockstep.client.internal.command.CommandTraits;
+import dev.lockstep.client.internal.command.KeySpec;
+import dev.lockstep.client.internal.command.Request;
+import dev.lockstep.client.internal.path.ClientCore;
+import dev.lockstep.client.internal.path.CommandPath;
+import dev.lockstep.client.internal.path.SlotPath;
+import dev.lockstep.client.internal.route.Routes;
 import io.lettuce.core.protocol.Command;
 import java.time.Duration;
 import java.util.Set;
@@ -32,9 +42,8 @@ public final class Witness<K, V> {
 
     /** A witness of a view's calls. It asks the primary, wherever the view reads. */
     public static <K, V> Witness<K, V> over(View<K, V> view) {
-        Lockstep lockstep = view.lockstep();
-        return new Witness<>(
-                lockstep.routes(), lockstep.path(view.policy().reading(Consistency.primary()), view.codec()));
+        ClientCore core = view.core();
+        return new Witness<>(core.routes, core.path(view.policy().reading(Freshness.PRIMARY), view.codec()));
     }
 
     /**
@@ -77,7 +86,7 @@ public final class Witness<K, V> {
         Request request = Request.of(command);
         if (traits.blocks(request)) {
             throw new UnsupportedOperationException(command.getType()
-                    + " may block at the server, so the history in which it ends is unknown: call it on a" + " view");
+                    + " may block at the server, so the history in which it ends is unknown: call it on a view");
         }
         int slot = routes.sharded() ? slot(command, request) : -1;
         if (routes.sharded() && slot < 0) {

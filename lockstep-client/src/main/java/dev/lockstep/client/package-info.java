@@ -1,28 +1,11 @@
 /**
- * One deployment as one consistent cache: reads that are as fresh as promised from any copy, failovers that calls wait out,
- * and failures that say what became of a call.
+ * One deployment as one consistent cache. Reads are as fresh as promised on any copy, calls wait out a failover, and a failure says
+ * whether the call ran.
  *
- * <p>Starting points: {@link dev.lockstep.client.Lockstep}, the entry; {@link dev.lockstep.client.View}, what calls are made
- * on; inside, {@code CommandPath}, the way of every call. Promise: a session's reads show its own writes and never go back
- * in time without the session being told; nothing is executed twice that must not be; no call outlives its timeout. An
- * acknowledged write survives a failover where its {@link dev.lockstep.client.Durability} asks for that.
+ * <p>Begin at {@link dev.lockstep.client.Lockstep}, which gives you the {@link dev.lockstep.client.View}s that you make calls on.
  *
- * <p>A map of the package, from the door down:
- *
- * <ul>
- *   <li>The door: Lockstep, View, Session, Exclusive with its path, PubSubs with KeyEvents; the policies, events and exceptions
- *       that users name.
- *   <li>Whose slot it is: Routes, ShardRoute, Way, Crossing, Evacuation, Dispatches.
- *   <li>Durable writes: GroupCommit, Losses, WriteJournal, Repair.
- *   <li>To the primary: PrimaryLane, PrimaryTenure, Succession, GivenBack, AfterLoss, BlockingLane, HeldCalls.
- *   <li>To the replicas: Replicas, ReplicaLane, ReplicaTenure, ReadBatch, Sampler.
- *   <li>Values that are kept: TrackedReads, TrackedLane, TrackedTenure, Trackers, Shelf, Warrant, Era, Fill.
- *   <li>Answers with their history: Witness, Testimony, Witnessed, Provenance.
- *   <li>One connection: LinkOpener, NodeLink, Outbox, Attempt, Fence, SettingsCheck, LoneCallers.
- *   <li>One call: ViewConnection, CallQueue, CommandPath, SlotPath, Call, Part, Gathering, LoneCall, Deadlines, Scans, Scripts.
- *   <li>What a session has seen: Floors, Floor, Mark, Lineage, Samples, SeenElsewhere.
- *   <li>Commands: CommandTraits, KeySpec, Request, Redirect, Join.
- * </ul>
+ * <p>The packages below {@code internal} are no API. Each uses only those after it: {@code path}, {@code route}, {@code near}, {@code
+ * durable}, {@code replica}, {@code primary}, {@code link}, {@code call}, {@code history}, {@code command}, {@code runtime}.
  */
 @NullMarked
 package dev.lockstep.client;

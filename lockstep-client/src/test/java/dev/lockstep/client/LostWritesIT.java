@@ -232,7 +232,7 @@ class LostWritesIT {
 
     private void awaitNothingRemembered() {
         await().atMost(Duration.ofSeconds(10))
-                .until(() -> cache.routes().all().get(0).losses().isEmpty());
+                .until(() -> cache.primary().core().routes.all().get(0).losses.isEmpty());
     }
 
     @Test

@@ -1,5 +1,10 @@
 package dev.lockstep.client;
 
+import dev.lockstep.client.internal.history.Floors;
+import dev.lockstep.client.internal.history.Lineage;
+import dev.lockstep.client.internal.history.ReuseTerms;
+import dev.lockstep.client.internal.history.TrackingPeriod;
+import dev.lockstep.client.internal.near.Tracking;
 import dev.lockstep.topology.HistoryGraph;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.ReplicationInfo;
@@ -22,9 +27,9 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Every message waits in its queue until an event carries it on, so fills, news, statements and lookups meet in every
  * order. After each hit the invariants are checked against what the servers acknowledged; the first one that is broken is the
- * result. What is under test is real: {@link Shelf}, {@link Tracked}, {@link Tracking}, {@link Era}, {@link Lineage}.
+ * result. What is under test is real: {@link Shelf}, {@link Tracked}, {@link Tracking}, {@link TrackingPeriod}, {@link Lineage}.
  */
-final class TrackedSimulation implements Era.Ground {
+final class TrackedSimulation implements TrackingPeriod.Shard {
 
     static final long LEASE = 100;
     private static final int KEYS = 4;
@@ -66,7 +71,8 @@ final class TrackedSimulation implements Era.Ground {
         }
     }
 
-    private record Read(int key, Tracked<Integer> place, long askedAt, Era era, int moves, int[] answer, long[] ttl) {}
+    private record Read(
+            int key, Tracked<Integer> place, long askedAt, TrackingPeriod era, int moves, int[] answer, long[] ttl) {}
 
     /** A batch ends with the question where the primary stands. */
     private record Batch(List<Read> reads, long askedAt) {}
@@ -189,7 +195,7 @@ final class TrackedSimulation implements Era.Ground {
         }
     }
 
-    // Ground
+    // TrackingPeriod.Shard
 
     @Override
     public @Nullable Lineage lineage() {
@@ -202,7 +208,7 @@ final class TrackedSimulation implements Era.Ground {
     }
 
     @Override
-    public boolean hasShown(Era.Statement statement, Floors session) {
+    public boolean isCovered(Floors session, TrackingPeriod.Report report) {
         throw new UnsupportedOperationException("There is one session here");
     }
 
@@ -255,7 +261,7 @@ final class TrackedSimulation implements Era.Ground {
         if (positionUnknown && primary == believed && !primary.frozen) {
             Position told = new Position(primary.history, primary.offset);
             positionUnknown = false;
-            seenPosition = Floor.further(seenPosition, told, lineage);
+            seenPosition = further(seenPosition, told);
         }
     }
 
@@ -359,7 +365,7 @@ final class TrackedSimulation implements Era.Ground {
 
     private void read(int key) {
         Tracked<Integer> place = shelf.reserve(key);
-        Era era = tracking == null ? new Era(this) : tracking.era();
+        TrackingPeriod era = tracking == null ? new TrackingPeriod(this) : tracking.period();
         requests.add(new Batch(List.of(new Read(key, place, now, era, moves, new int[1], new long[1])), now));
     }
 
@@ -407,31 +413,34 @@ final class TrackedSimulation implements Era.Ground {
                 tracking.everythingChanged();
             }
         } else if (message instanceof Told told && tracking != null) {
-            boolean sound = tracking.told(told.info, told.batch.askedAt) != null;
+            boolean sound = tracking.reported(told.info, told.batch.askedAt) != null;
             for (Read read : told.batch.reads) {
                 boolean counts = sound && read.answer[0] != NONE;
-                arrivals.add(new Arrival(read, counts ? new Tracked<>(read.answer[0], warrant(read)) : null));
+                arrivals.add(new Arrival(read, counts ? new Tracked<>(read.answer[0], terms(read)) : null));
                 if (counts) {
-                    seenPosition = Floor.further(seenPosition, told.info.position(), lineage);
+                    seenPosition = further(seenPosition, told.info.position());
                     required[read.key] = Math.max(required[read.key], read.answer[0]);
                 }
             }
         }
     }
 
-    private Warrant warrant(Read read) {
+    private Position further(@Nullable Position one, Position other) {
+        return one != null && lineage.reaches(one, other) ? one : other;
+    }
+
+    private ReuseTerms terms(Read read) {
         boolean expires = read.ttl[0] != Long.MAX_VALUE && bug != Bug.IGNORES_THE_TIME_TO_LIVE;
-        return new Warrant(
+        return new ReuseTerms(
                 read.era,
                 expires ? read.askedAt + read.ttl[0] : Long.MAX_VALUE / 2,
                 bug == Bug.IGNORES_MOVES ? -1 : 0,
                 read.moves,
                 0,
-                new Warrant.Terms(
-                        bug == Bug.IGNORES_THE_LEASE ? Long.MAX_VALUE / 2 : LEASE,
-                        bug == Bug.IGNORES_THE_SESSION
-                                ? null
-                                : (statement, bucket) -> isCovered(statement.position(), statement.lineage())));
+                bug == Bug.IGNORES_THE_LEASE ? Long.MAX_VALUE / 2 : LEASE,
+                bug == Bug.IGNORES_THE_SESSION
+                        ? null
+                        : (statement, bucket) -> isCovered(statement.position(), statement.lineage()));
     }
 
     /** On the caller's thread, perhaps much later. */

@@ -28,8 +28,6 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.params.ParameterizedTest;
-import org.junit.jupiter.params.provider.ValueSource;
 
 /** Whether an answer names the history in which it was given, on one server and in a Sentinel group. */
 @Tag("long")
@@ -63,12 +61,10 @@ class WitnessIT {
         }
     }
 
-    @ParameterizedTest
-    @ValueSource(booleans = {false, true})
-    void anAnswerNamesItsHistoryAndWhenThatWasAsked(boolean callerRunsLoop) throws Exception {
+    @Test
+    void anAnswerNamesItsHistoryAndWhenThatWasAsked() throws Exception {
         try (LocalDeployment redis = LocalRedis.standalone().start();
-                Lockstep cache =
-                        (callerRunsLoop ? CallerRunsLoopIT.builder(redis) : Lockstep.builder(redis.uri())).connect()) {
+                Lockstep cache = Lockstep.connect(redis.uri())) {
             Witness<String, String> witness = Witness.over(cache.replica());
             cache.primary().sync().set("foo", "bar");
 

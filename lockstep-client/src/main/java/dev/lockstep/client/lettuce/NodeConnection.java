@@ -1,5 +1,6 @@
 package dev.lockstep.client.lettuce;
 
+import dev.lockstep.client.internal.runtime.Connection;
 import io.lettuce.core.StatefulRedisConnectionImpl;
 import io.lettuce.core.api.push.PushListener;
 import io.lettuce.core.codec.ByteArrayCodec;
@@ -21,9 +22,10 @@ import org.jspecify.annotations.Nullable;
  * <p>Everything but {@link #drop()} and {@link #eventLoop()} is confined to the event loop. When the socket is
  * lost, the loss hook runs first, then Lettuce fails the unanswered commands in order.
  */
-public final class NodeConnection extends StatefulRedisConnectionImpl<byte[], byte[]> {
+public final class NodeConnection extends StatefulRedisConnectionImpl<byte[], byte[]> implements Connection {
 
     private final NodeWriter writer;
+    private volatile @Nullable EventLoop eventLoop;
     private @Nullable Runnable onLoss;
     private boolean lost;
     private @Nullable CompletableFuture<Void> closing;
@@ -39,15 +41,30 @@ public final class NodeConnection extends StatefulRedisConnectionImpl<byte[], by
 
     /** The event loop of the socket; known once connected, and for good. */
     public EventLoop eventLoop() {
-        return writer.eventLoop();
+        EventLoop known = eventLoop;
+        if (known == null) {
+            known = writer.eventLoop();
+            eventLoop = known;
+        }
+        return known;
     }
 
-    /** Has {@code hook} run whenever bytes arrive. */
+    @Override
+    public void execute(Runnable task) {
+        eventLoop().execute(task);
+    }
+
+    @Override
+    public boolean isEventLoop(Thread thread) {
+        return eventLoop().inEventLoop(thread);
+    }
+
+    @Override
     public void onRead(Runnable hook) {
         writer.onRead(hook);
     }
 
-    /** Has {@code hook} run once when the socket is lost; at once if it already is. */
+    @Override
     public void onLoss(Runnable hook) {
         if (lost) {
             hook.run();
@@ -56,11 +73,7 @@ public final class NodeConnection extends StatefulRedisConnectionImpl<byte[], by
         }
     }
 
-    /**
-     * Has {@code hook} told what the node tells to have changed of what was read here: keys, or null for everything.
-     *
-     * <p>In order with the replies: what a change makes stale was answered before.
-     */
+    @Override
     public void onInvalidation(Consumer<@Nullable List<ByteBuffer>> hook) {
         PushListener listener = message -> {
             if (message.getType().equals("invalidate")) {
@@ -85,18 +98,12 @@ public final class NodeConnection extends StatefulRedisConnectionImpl<byte[], by
         return keys;
     }
 
-    /** Writes one command; if that is not possible it fails, and nothing else does. */
+    @Override
     public void write(RedisCommand<?, ?, ?> command) {
         writer.write(command);
     }
 
-    /**
-     * Writes the commands in order, contiguously, for the next {@link #flush}. If that is not possible the socket is dropped, and those of
-     * them that never got as far as Lettuce's queue are not told.
-     *
-     * @param commands stays as it is from now on
-     * @param length about how many bytes they take
-     */
+    @Override
     public void writeTogether(List<? extends RedisCommand<?, ?, ?>> commands, int length) {
         writer.writeTogether(commands, length, this::drop);
     }
@@ -112,12 +119,12 @@ public final class NodeConnection extends StatefulRedisConnectionImpl<byte[], by
         writeTogether(List.copyOf(commands), 0);
     }
 
-    /** Has what was written sent. */
+    @Override
     public void flush() {
         writer.flush();
     }
 
-    /** Closes the socket without waiting for it. */
+    @Override
     public void drop() {
         closeAsync();
     }

@@ -3,6 +3,6 @@ package dev.lockstep.client.lettuce;
 /** A command whose caller's thread does nothing but wait for it. */
 public interface Waited {
 
-    /** Whether it waits for this one only. */
+    /** Whether the thread waits for this command only. */
     boolean isAlone();
 }

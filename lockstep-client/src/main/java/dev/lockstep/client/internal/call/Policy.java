@@ -1,0 +1,63 @@
+package dev.lockstep.client.internal.call;
+
+import dev.lockstep.client.OnRollback;
+import dev.lockstep.client.RepairPolicy;
+import dev.lockstep.client.internal.history.Floors;
+import java.time.Duration;
+
+/**
+ * What a view has decided for its calls: how fresh, how long, on whose behalf.
+ *
+ * @param freshness how fresh reads must be
+ * @param waitForReplica whether a read rather waits for a replica to be fresh than asks the primary
+ * @param timeoutNanos how long a call may take, waiting out a failover included
+ * @param confirmation how many replicas must hold a write
+ * @param repair what is done about writes that a failover took back
+ * @param onRollback what happens when a failover took back what the session had seen
+ * @param floors what the session has seen
+ */
+public record Policy(
+        Freshness freshness,
+        boolean waitForReplica,
+        long timeoutNanos,
+        Confirmation confirmation,
+        RepairPolicy repair,
+        OnRollback onRollback,
+        Floors floors) {
+
+    public Policy reading(Freshness chosen) {
+        return new Policy(chosen, waitForReplica, timeoutNanos, confirmation, repair, onRollback, floors);
+    }
+
+    public Policy within(Duration timeout) {
+        if (timeout.isNegative() || timeout.isZero()) {
+            throw new IllegalArgumentException("The timeout of a call is " + timeout + "; expected more than zero");
+        }
+        return new Policy(freshness, waitForReplica, timeout.toNanos(), confirmation, repair, onRollback, floors);
+    }
+
+    public Policy onRollback(OnRollback chosen) {
+        return new Policy(freshness, waitForReplica, timeoutNanos, confirmation, repair, chosen, floors);
+    }
+
+    public Policy writing(Confirmation chosen) {
+        return new Policy(freshness, waitForReplica, timeoutNanos, chosen, repair, onRollback, floors);
+    }
+
+    public Policy repairing(RepairPolicy chosen) {
+        return new Policy(freshness, waitForReplica, timeoutNanos, confirmation, chosen, onRollback, floors);
+    }
+
+    /** The policy of a view that reads from any copy that is fresh enough for its session. */
+    public Policy readingReplicas(boolean wait) {
+        return new Policy(Freshness.SESSION, wait, timeoutNanos, confirmation, repair, onRollback, floors);
+    }
+
+    public Policy ofSession(Floors session) {
+        return new Policy(freshness, waitForReplica, timeoutNanos, confirmation, repair, onRollback, session);
+    }
+
+    public boolean readsReplicas() {
+        return freshness.level() != Freshness.Level.PRIMARY;
+    }
+}

@@ -1,0 +1,209 @@
+package dev.lockstep.client.internal.command;
+
+import io.lettuce.core.protocol.CommandType;
+import io.lettuce.core.protocol.ProtocolKeyword;
+import io.lettuce.core.protocol.RedisCommand;
+import java.util.EnumMap;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What the client must know of a command: may a replica answer it, how many keys, may it be repeated, does it block.
+ *
+ * <p>An own list, because Lettuce's list of read-only commands is made for routing by a static rule: it holds commands
+ * that change the connection, and differs by version. A command that is not listed is a write with many keys, sent to the
+ * primary and never repeated.
+ *
+ * @param access who may answer it and what a repetition would do
+ * @param singleKey whether it touches exactly the first key of its arguments
+ * @param refusal why it has no place on a shared view and what to use; null if it has
+ */
+public record CommandTraits(
+        Access access, boolean singleKey, @Nullable String refusal) {
+
+    public enum Access {
+        /** Changes nothing; any copy that is fresh enough may answer. */
+        READ,
+        /** Changes nothing, but its answer has a meaning on the primary only. */
+        PRIMARY_READ,
+        /** One step of an iteration whose cursor is valid on one process only. */
+        SCAN,
+        /** Sets a state that does not depend on the state before, with a reply that says nothing about it. */
+        REPEATABLE_WRITE,
+        /** Like REPEATABLE_WRITE with certain arguments only: see {@link #isRepeatable}. */
+        SET,
+        /** Executing it twice is not the same as once. */
+        WRITE,
+        /** Not listed: a WRITE, unless {@code BlockingCommands} learns that it blocks. */
+        UNKNOWN,
+        /** Waits in the server, and blocks every command behind it on its connection. */
+        BLOCKING,
+        /** Blocks if its arguments say so. */
+        MAYBE_BLOCKING_READ,
+        MAYBE_BLOCKING_WRITE
+    }
+
+    public static final CommandTraits WRITE = new CommandTraits(Access.WRITE, false, null);
+    public static final CommandTraits BLOCKING = new CommandTraits(Access.BLOCKING, false, null);
+
+    private static final CommandTraits UNKNOWN = new CommandTraits(Access.UNKNOWN, false, null);
+    private static final Map<String, CommandTraits> BY_NAME = new HashMap<>();
+    private static final Map<CommandType, CommandTraits> BY_TYPE = new EnumMap<>(CommandType.class);
+
+    static {
+        add(
+                Access.READ,
+                true,
+                "GET STRLEN GETRANGE SUBSTR GETBIT BITCOUNT BITPOS BITFIELD_RO TTL PTTL EXPIRETIME PEXPIRETIME TYPE DUMP"
+                        + " HGET HMGET HGETALL HKEYS HVALS HLEN HEXISTS HSTRLEN HRANDFIELD HTTL HPTTL HEXPIRETIME"
+                        + " HPEXPIRETIME LLEN LRANGE LINDEX LPOS SCARD SISMEMBER SMISMEMBER SMEMBERS SRANDMEMBER ZCARD"
+                        + " ZCOUNT ZLEXCOUNT ZRANGE ZRANGEBYSCORE ZRANGEBYLEX ZREVRANGE ZREVRANGEBYSCORE ZREVRANGEBYLEX"
+                        + " ZRANK ZREVRANK ZSCORE ZMSCORE ZRANDMEMBER XLEN XRANGE XREVRANGE XPENDING GEOPOS GEODIST"
+                        + " GEOHASH GEOSEARCH GEORADIUS_RO GEORADIUSBYMEMBER_RO");
+        add(
+                Access.READ,
+                false,
+                "MGET EXISTS SORT_RO SINTER SUNION SDIFF SINTERCARD ZUNION ZINTER ZDIFF ZINTERCARD LCS EVAL_RO EVALSHA_RO"
+                        + " FCALL_RO");
+        add(
+                Access.PRIMARY_READ,
+                false,
+                "PING ECHO TIME INFO DBSIZE KEYS RANDOMKEY OBJECT MEMORY XINFO COMMAND LASTSAVE PUBSUB ROLE PFCOUNT TOUCH"
+                        + " SLOWLOG LATENCY");
+        add(Access.SCAN, false, "SCAN HSCAN SSCAN ZSCAN");
+        // The answer to a repeated XACK may be 0. Whoever acknowledges wants it done; an error would end a listener.
+        add(Access.REPEATABLE_WRITE, true, "SETEX PSETEX HMSET SETRANGE XACK");
+        add(Access.REPEATABLE_WRITE, false, "MSET PFMERGE CONFIG");
+        add(Access.SET, true, "SET EXPIREAT PEXPIREAT");
+        add(
+                Access.WRITE,
+                true,
+                "SETNX GETSET GETDEL GETEX APPEND INCR INCRBY INCRBYFLOAT DECR DECRBY SETBIT BITFIELD EXPIRE PEXPIRE"
+                        + " PERSIST HSET HSETNX HDEL HINCRBY HINCRBYFLOAT HEXPIRE HPEXPIRE HGETDEL HGETEX"
+                        + " HSETEX LPUSH LPUSHX RPUSH RPUSHX LPOP RPOP LREM LSET LTRIM LINSERT SADD SREM SPOP ZADD ZREM ZINCRBY"
+                        + " ZPOPMIN ZPOPMAX ZREMRANGEBYRANK ZREMRANGEBYSCORE ZREMRANGEBYLEX XADD XDEL XTRIM XCLAIM"
+                        + " XAUTOCLAIM PFADD GEOADD RESTORE");
+        add(
+                Access.WRITE,
+                false,
+                "DELEX HEXPIREAT MOVE HPERSIST HPEXPIREAT DIGEST STRALGO SPUBLISH"
+                        + " XACKDEL XCFGSET XDELEX VADD VCARD VDIM VEMB VGETATTR VINFO VLINKS"
+                        + " VRANDMEMBER VREM VSETATTR VSIM");
+        add(Access.BLOCKING, false, "BLPOP BRPOP BLMOVE BLMOVEM BLMPOP BRPOPLPUSH BZPOPMIN BZPOPMAX BZMPOP");
+        add(Access.MAYBE_BLOCKING_READ, false, "XREAD");
+        add(Access.MAYBE_BLOCKING_WRITE, false, "XREADGROUP");
+        refuse(
+                "it needs a connection of its own: use Lockstep.exclusive()",
+                "MULTI EXEC DISCARD WATCH UNWATCH SELECT WAIT WAITAOF");
+        refuse(
+                "messages arrive on a connection of their own: use Lockstep.pubSub()",
+                "SUBSCRIBE PSUBSCRIBE SSUBSCRIBE UNSUBSCRIBE PUNSUBSCRIBE SUNSUBSCRIBE MONITOR");
+        refuse(
+                "it would change a connection that all callers share: set user, password and options when connecting",
+                "AUTH HELLO READONLY READWRITE RESET QUIT ASKING SYNC PSYNC");
+        refuse(
+                "the next call would reach another server: use Lockstep.switchover(), or a connection to that one server",
+                "REPLICAOF SLAVEOF");
+        KeySpec.listedCommands().forEach(name -> BY_NAME.putIfAbsent(name, WRITE));
+        for (CommandType type : CommandType.values()) {
+            BY_TYPE.put(type, named(type.toString()));
+        }
+    }
+
+    private static final Set<String> CLIENT_COMMANDS_OF_ONE_CONNECTION =
+            Set.of("REPLY", "TRACKING", "CACHING", "SETNAME", "SETINFO", "NO-EVICT", "NO-TOUCH");
+
+    private static void add(Access access, boolean singleKey, String names) {
+        CommandTraits traits = new CommandTraits(access, singleKey, null);
+        for (String name : names.split(" ", -1)) {
+            BY_NAME.put(name, traits);
+        }
+    }
+
+    private static void refuse(String why, String names) {
+        for (String name : names.split(" ", -1)) {
+            BY_NAME.put(name, new CommandTraits(Access.WRITE, false, why));
+        }
+    }
+
+    /** The traits of a command; of an unknown one those of a write that is never repeated. */
+    public static CommandTraits of(RedisCommand<?, ?, ?> command) {
+        ProtocolKeyword keyword = command.getType();
+        if (keyword instanceof CommandType type) {
+            return type == CommandType.CLIENT ? ofClient(command) : BY_TYPE.getOrDefault(type, UNKNOWN);
+        }
+        String name = keyword.toString().toUpperCase(Locale.ROOT);
+        return name.equals("CLIENT") ? ofClient(command) : named(name);
+    }
+
+    private static CommandTraits named(String name) {
+        return BY_NAME.getOrDefault(name, name.startsWith("JSON.") || name.startsWith("FT.") ? WRITE : UNKNOWN);
+    }
+
+    private static CommandTraits ofClient(RedisCommand<?, ?, ?> command) {
+        List<String> arguments = Request.of(command).texts();
+        String subcommand = arguments.isEmpty() ? "" : arguments.get(0).toUpperCase(Locale.ROOT);
+        return CLIENT_COMMANDS_OF_ONE_CONNECTION.contains(subcommand)
+                ? new CommandTraits(
+                        Access.WRITE,
+                        false,
+                        "CLIENT " + subcommand + " would change a connection that all callers share: use"
+                                + " Lockstep.exclusive()")
+                : WRITE;
+    }
+
+    public boolean isKnown() {
+        return access != Access.UNKNOWN;
+    }
+
+    /** Whether the command changes nothing, so that it may be asked again, elsewhere, any number of times. */
+    public boolean isRead() {
+        return access == Access.READ
+                || access == Access.PRIMARY_READ
+                || access == Access.SCAN
+                || access == Access.MAYBE_BLOCKING_READ;
+    }
+
+    /** The same command on one key only. */
+    public CommandTraits ofOneKey() {
+        return singleKey ? this : new CommandTraits(access, true, refusal);
+    }
+
+    /**
+     * Whether all that it writes is who has been sent what (XREADGROUP). If a failover loses that, it is sent again; an answer that was
+     * withheld until replicas have it would be lost to its reader.
+     */
+    public boolean isDelivery() {
+        return access == Access.MAYBE_BLOCKING_WRITE;
+    }
+
+    /** Whether executing {@code request} twice leaves the same state and gives the same reply as executing it once. */
+    public boolean isRepeatable(Request request) {
+        if (access == Access.SET) {
+            List<String> arguments = request.texts();
+            // "SET key value", "SET key value EX|PX|EXAT|PXAT n", "EXPIREAT key time"
+            // Other options depend on the state before.
+            return arguments.size() == 2
+                    || (arguments.size() == 4
+                            && Set.of("EX", "PX", "EXAT", "PXAT")
+                                    .contains(arguments.get(2).toUpperCase(Locale.ROOT)));
+        }
+        return isRead() || access == Access.REPEATABLE_WRITE;
+    }
+
+    /** Whether the command may wait in the server. */
+    public boolean blocks(Request request) {
+        return switch (access) {
+            case BLOCKING -> true;
+            case MAYBE_BLOCKING_READ, MAYBE_BLOCKING_WRITE ->
+                request.texts().stream()
+                        .takeWhile(argument -> !argument.equalsIgnoreCase("STREAMS"))
+                        .anyMatch(argument -> argument.equalsIgnoreCase("BLOCK"));
+            default -> false;
+        };
+    }
+}

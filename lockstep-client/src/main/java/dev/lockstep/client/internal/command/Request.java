@@ -1,0 +1,175 @@
+package dev.lockstep.client.internal.command;
+
+import dev.lockstep.client.RefusedException;
+import dev.lockstep.topology.internal.KeySlot;
+import io.lettuce.core.protocol.ProtocolKeyword;
+import io.lettuce.core.protocol.RedisCommand;
+import io.netty.buffer.ByteBuf;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.List;
+
+/**
+ * A command as it goes over the wire: encoded once, by its caller's thread, however often it is sent. Immutable.
+ */
+public final class Request {
+    /* Encoding is a good part of the work for a command, and the event loop, which all callers share, is not the place for
+     * it. A codec that fails then fails its own call, where Lettuce would close everybody's connection.
+     *
+     * Netty wants room for three bytes a character, so what is encoded into is mostly too large to be kept. Each thread has a
+     * buffer for that, and only the exact bytes are copied out. */
+
+    private static final ThreadLocal<Scratch> SCRATCH = ThreadLocal.withInitial(Scratch::new);
+
+    private final byte[] bytes;
+    private final int length;
+
+    private Request(byte[] bytes, int length) {
+        this.bytes = bytes;
+        this.length = length;
+    }
+
+    /**
+     * Encodes the command.
+     *
+     * @throws RefusedException if its codec or its arguments do not allow that
+     */
+    public static Request of(RedisCommand<?, ?, ?> command) {
+        ByteBuf buffer = scratch();
+        try {
+            command.encode(buffer);
+            return written(buffer);
+        } catch (Throwable e) {
+            throw new RefusedException(
+                    command.getType() + " was not sent: its arguments cannot be encoded ("
+                            + e.getClass().getSimpleName() + "). Check them and the codec of the view",
+                    e);
+        } finally {
+            buffer.release();
+        }
+    }
+
+    private static ByteBuf scratch() {
+        Scratch own = SCRATCH.get();
+        return (own.isInUse() ? new Scratch() : own).begin();
+    }
+
+    private static Request written(ByteBuf buffer) {
+        int length = buffer.writerIndex();
+        return new Request(Scratch.keeps(buffer) ? Arrays.copyOf(buffer.array(), length) : buffer.array(), length);
+    }
+
+    /** A command of this name with these arguments. */
+    public static Request of(ProtocolKeyword type, List<ByteBuffer> arguments) {
+        ByteBuf buffer = scratch();
+        writeNumber(buffer, '*', arguments.size() + 1);
+        byte[] name = type.getBytes();
+        writeNumber(buffer, '$', name.length);
+        buffer.writeBytes(name).writeByte('\r').writeByte('\n');
+        for (ByteBuffer argument : arguments) {
+            writeNumber(buffer, '$', argument.remaining());
+            buffer.writeBytes(argument.duplicate()).writeByte('\r').writeByte('\n');
+        }
+        Request request = written(buffer);
+        buffer.release();
+        return request;
+    }
+
+    private static void writeNumber(ByteBuf buffer, char kind, int number) {
+        buffer.writeByte(kind);
+        buffer.writeCharSequence(Integer.toString(number), StandardCharsets.US_ASCII);
+        buffer.writeByte('\r').writeByte('\n');
+    }
+
+    public int length() {
+        return length;
+    }
+
+    public void writeTo(ByteBuf target) {
+        target.writeBytes(bytes, 0, length);
+    }
+
+    /** A hash of the first argument, which is the key of every command that has only one key; 0 if there is none. */
+    public int keyHash() {
+        int name = nextLine(nextLine(0)); // behind *<count> and $<length>
+        int size = nextLine(name);
+        if (size == length) {
+            return 0;
+        }
+        int key = nextLine(size);
+        int end = key + number(size + 1);
+        int hash = 0;
+        for (int i = key; i < end; i++) {
+            hash = 31 * hash + bytes[i];
+        }
+        return hash;
+    }
+
+    /** The slot of the first argument as a key; -1 if there is none. */
+    public int firstSlot() {
+        int size = nextLine(nextLine(nextLine(0)));
+        return size == length ? -1 : KeySlot.of(bytes, nextLine(size), number(size + 1));
+    }
+
+    /** Who is shown a key as part of an array. */
+    public interface KeySink {
+        void key(byte[] bytes, int from, int length);
+    }
+
+    /** Shows all its keys; a command without any shows an empty one. */
+    public void eachKey(KeySpec spec, KeySink sink) {
+        int size = nextLine(nextLine(nextLine(0)));
+        if (spec == KeySpec.FIRST && size != length) {
+            sink.key(bytes, nextLine(size), number(size + 1));
+            return;
+        }
+        List<ByteBuffer> arguments = arguments();
+        List<Integer> places = spec.places(arguments);
+        for (int place : places) {
+            ByteBuffer key = arguments.get(place);
+            sink.key(bytes, key.position(), key.remaining());
+        }
+        if (places.isEmpty()) {
+            sink.key(bytes, 0, 0);
+        }
+    }
+
+    /** The arguments behind the command's name, as views of the encoded bytes. */
+    public List<ByteBuffer> arguments() {
+        List<ByteBuffer> arguments = new ArrayList<>();
+        for (int size = nextLine(nextLine(nextLine(0))); size < length; ) {
+            int start = nextLine(size);
+            int count = number(size + 1);
+            arguments.add(ByteBuffer.wrap(bytes, start, count));
+            size = start + count + 2;
+        }
+        return arguments;
+    }
+
+    /** The arguments as text, bytes that are no text included one to one; for rare decisions. */
+    public List<String> texts() {
+        List<String> texts = new ArrayList<>();
+        for (ByteBuffer argument : arguments()) {
+            texts.add(StandardCharsets.ISO_8859_1.decode(argument).toString());
+        }
+        return texts;
+    }
+
+    private int nextLine(int from) {
+        int at = from;
+        while (bytes[at] != '\n') {
+            at++;
+        }
+        return at + 1;
+    }
+
+    private int number(int from) {
+        int number = 0;
+        for (int i = from; bytes[i] != '\r'; i++) {
+            number = number * 10 + (bytes[i] - '0');
+        }
+        return number;
+    }
+}

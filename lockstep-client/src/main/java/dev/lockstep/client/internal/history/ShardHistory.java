@@ -1,0 +1,179 @@
+package dev.lockstep.client.internal.history;
+
+import dev.lockstep.topology.HistoryGraph;
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Position;
+import dev.lockstep.topology.ReplicationInfo;
+import java.util.Collections;
+import java.util.List;
+import java.util.Set;
+import java.util.WeakHashMap;
+import java.util.concurrent.atomic.AtomicReference;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The past of one shard: its primary's lineage, the last arrival of a slot, the last repair, and the floors of all sessions that have
+ * seen the shard. Thread-safe.
+ */
+public final class ShardHistory {
+
+    private final String name;
+    private final HistoryGraph graph;
+    private final Samples samples = new Samples();
+    private final Set<Floor> floors = Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
+    private volatile @Nullable Lineage lineage;
+
+    // The primary and its history by the topology, which may be ahead of the lane.
+    private volatile @Nullable NodeAddress named;
+    private volatile @Nullable String namedHistory;
+
+    /** The primary whose lineage this is. */
+    private volatile @Nullable NodeAddress followed;
+
+    /** A replica below this mark may lack keys of the slot that arrived last. */
+    private final AtomicReference<@Nullable Mark> arrival = new AtomicReference<>();
+
+    /** A replica below this mark may still have keys that a repair has deleted. */
+    private final AtomicReference<@Nullable Mark> repaired = new AtomicReference<>();
+
+    public ShardHistory(String name, HistoryGraph graph) {
+        this.name = name;
+        this.graph = graph;
+    }
+
+    public String name() {
+        return name;
+    }
+
+    public Samples samples() {
+        return samples;
+    }
+
+    /** Null until the lane has reached the first primary. */
+    @Nullable
+    public Lineage lineage() {
+        return lineage;
+    }
+
+    /**
+     * The lineage, or null while the topology names another primary than the one that the lane follows. The topology's replicas then
+     * belong to that other primary, so a write that they hold may still get lost.
+     */
+    @Nullable
+    public Lineage agreedLineage() {
+        NodeAddress primary = named;
+        return primary != null && primary.equals(followed) ? lineage : null;
+    }
+
+    /** As {@link Lineage#reaches}; false without a lineage. */
+    boolean reaches(Position copy, Position required) {
+        Lineage known = lineage;
+        return known != null && known.reaches(copy, required);
+    }
+
+    /** The further of two positions. */
+    @Nullable
+    public Position further(@Nullable Position one, @Nullable Position other) {
+        if (one == null || other == null) {
+            return one == null ? other : one;
+        }
+        return reaches(one, other) ? one : other;
+    }
+
+    /** Whether the position has survived. Before the lane has reached a primary, the topology's word counts. */
+    public HistoryGraph.Fate fate(Position seen) {
+        Lineage known = lineage;
+        String history = known != null ? known.history() : namedHistory;
+        return history == null ? HistoryGraph.Fate.UNKNOWN : graph.fate(seen, history);
+    }
+
+    public void topologyNames(@Nullable Node primary) {
+        named = primary == null ? null : primary.address();
+        Position position = primary == null ? null : primary.position();
+        if (position != null) {
+            namedHistory = position.history();
+        }
+    }
+
+    /**
+     * Takes the primary's report. If it names a new history, reports a rollback to each session that has lost something.
+     *
+     * @param previous the same process's report before this one; null if another process was the primary until now
+     * @return the new lineage; null if the history is the same
+     */
+    @Nullable
+    public Lineage follow(@Nullable ReplicationInfo previous, ReplicationInfo info) {
+        Lineage next;
+        synchronized (this) {
+            String history = info.position().history();
+            Lineage before = lineage;
+            if (before != null && before.history().equals(history)) {
+                return null;
+            }
+            graph.learnRenaming(previous, info);
+            graph.learn(info);
+            samples.clear();
+            next = new Lineage(history, graph);
+            lineage = next;
+        }
+        List.copyOf(floors).forEach(Floor::rebase);
+        return next;
+    }
+
+    /** The shard serves one more slot from this mark on. */
+    public void slotArrives(Mark now) {
+        arrival.accumulateAndGet(now, ShardHistory::later);
+    }
+
+    /** A repair deletes keys before this mark. */
+    public void repairs(Mark now) {
+        repaired.accumulateAndGet(now, ShardHistory::later);
+    }
+
+    /** The mark that a replica must have reached for any read with a promise; null if no slot has arrived and nothing was repaired. */
+    @Nullable
+    public Mark arrival() {
+        return later(arrival.get(), repaired.get());
+    }
+
+    private static @Nullable Mark later(@Nullable Mark one, @Nullable Mark other) {
+        return one == null || (other != null && other.isAfter(one)) ? other : one;
+    }
+
+    /**
+     * The lane has a new link. The marks of arrival and repair move to it, since the new lineage may lack the old marks.
+     *
+     * @param afterwards covers everything that this primary has executed until now
+     * @return whether keys that came with the last slot may be lost
+     */
+    public boolean movedTo(NodeAddress primary, Mark afterwards) {
+        followed = primary;
+        boolean lost = false;
+        Mark arrived = arrival.get();
+        if (arrived != null) {
+            Position position = arrived.position();
+            lost = arrived.isSettled() && (position == null || fate(position) != HistoryGraph.Fate.SURVIVED);
+            slotArrives(afterwards);
+        }
+        if (repaired.get() != null) {
+            repairs(afterwards);
+        }
+        return lost;
+    }
+
+    Floor watch(Floor floor) {
+        floors.add(floor);
+        return floor;
+    }
+
+    /** The heir has lost keys that came with a slot. Every session of this shard may have seen those keys here. */
+    public void reportLossAt(ShardHistory heir) {
+        List.copyOf(floors).forEach(floor -> floor.owner.of(heir).lose());
+    }
+
+    /** The shard has left the deployment. */
+    public void dissolve() {
+        List.copyOf(floors).forEach(floor -> floor.owner.forget(this));
+    }
+}

@@ -1,0 +1,318 @@
+package dev.lockstep.client.internal.link;
+
+import dev.lockstep.client.internal.call.Call;
+import dev.lockstep.client.internal.runtime.Connection;
+import dev.lockstep.client.internal.runtime.Scheduler;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.ReplicationInfo;
+import io.lettuce.core.protocol.RedisCommand;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+
+/**
+ * One connection to one server process, from the moment it may carry calls until it is lost.
+ *
+ * <p>Any thread may {@link #send}. Everything else happens on the connection's event loop.
+ */
+public final class NodeLink implements Call.Carrier {
+    /* Callers put attempts into the outbox, and the first of them schedules a drain on the event loop. The drain writes all
+     * attempts with one flush. Only the event loop writes, so the order on the wire is the order of the outbox, and an INFO at
+     * the end of a drain covers everything that was sent before it.
+     *
+     * When the connection is lost, the link hands the written and the unwritten attempts to its traffic, in order. An attempt
+     * that arrives at that moment is either among them or refused. */
+
+    private static final long SWEEP = TimeUnit.MILLISECONDS.toNanos(5);
+    private static final int MESSAGE_BYTES = 64 << 10;
+
+    /** Decides what a link sends along with the calls, and what becomes of the replies. Runs on the link's event loop. */
+    public interface Traffic {
+        /** Adds the client's own commands to a batch that the link is about to write. */
+        void compose(List<Attempt> batch, NodeLink link, long now);
+
+        /** The reply to a call has arrived. It may be an error. */
+        void replied(Attempt attempt, Call call, NodeLink link);
+
+        /** The oldest attempt has been unanswered for longer than the socket timeout. Repeated while that lasts. */
+        void silent(NodeLink link, long forNanos);
+
+        /** A silent link has answered. */
+        void answering(NodeLink link);
+
+        /**
+         * The link is lost. Called once.
+         *
+         * @param open the attempts of calls that have no reply, written or not, in the order of the calls
+         */
+        void lost(NodeLink link, List<Attempt> open);
+    }
+
+    public final NodeAddress address;
+    public final LinkIdentity identity;
+
+    /** What the server reported when the link was opened. */
+    public final ReplicationInfo greeting;
+
+    private final Connection connection;
+    private final Traffic traffic;
+    private final long socketTimeoutNanos;
+    private final Scheduler scheduler;
+    private final Outbox outbox = new Outbox();
+    private final AtomicBoolean scheduled = new AtomicBoolean();
+    private final Runnable drain = this::drain;
+    private final AtomicBoolean closing = new AtomicBoolean();
+    private volatile boolean dead;
+
+    // Confined to the event loop.
+    private final ArrayDeque<Attempt> inFlight = new ArrayDeque<>();
+    private final List<Attempt> brokenOff = new ArrayList<>();
+    private long lastReadAt;
+    private boolean sweeping;
+    private boolean silent;
+    private boolean retiring;
+    private long retiresAt;
+
+    NodeLink(LinkOpener.Greeted greeted, Traffic traffic, long socketTimeoutNanos, Scheduler scheduler) {
+        this.address = greeted.address();
+        this.identity = greeted.identity();
+        this.greeting = greeted.greeting();
+        this.connection = greeted.connection();
+        this.traffic = traffic;
+        this.socketTimeoutNanos = socketTimeoutNanos;
+        this.scheduler = scheduler;
+        this.lastReadAt = scheduler.now();
+    }
+
+    /** Sets the connection's hooks. Must come before the first send. */
+    void start() {
+        run(() -> {
+            connection.onRead(() -> lastReadAt = scheduler.now());
+            connection.onLoss(this::die);
+        });
+    }
+
+    /** Queues an attempt of the call; false if the link is lost and has not taken it. */
+    public boolean send(Call call) {
+        return call.failsIfBlocking(connection) || send(new Attempt(call, this));
+    }
+
+    /** Queues one of the client's own commands; false if the link is lost and has not taken it. */
+    public boolean send(RedisCommand<?, ?, ?> command, Attempt.Own own) {
+        return send(new Attempt(command, this, own));
+    }
+
+    private boolean send(Attempt attempt) {
+        if (dead || !outbox.add(attempt)) {
+            return false;
+        }
+        wake();
+        return true;
+    }
+
+    /** Queues the calls of one caller together; false if the link has taken none of them. */
+    public boolean sendAll(List<Call> calls) {
+        if (dead || calls.get(0).blocksLoopOf(connection)) {
+            return false;
+        }
+        List<Attempt> attempts = new ArrayList<>(calls.size());
+        for (int i = 0; i < calls.size(); i++) {
+            attempts.add(new Attempt(calls.get(i), this));
+        }
+        if (!outbox.addAll(attempts)) {
+            return false;
+        }
+        wake();
+        return true;
+    }
+
+    @Override
+    public boolean isDead() {
+        return dead;
+    }
+
+    /** Schedules a drain, even of an empty outbox, so that the traffic can add a command. */
+    public void wake() {
+        if (!scheduled.get() && scheduled.compareAndSet(false, true)) {
+            run(drain);
+        }
+    }
+
+    /** Runs the action on the event loop, unless the loop has ended with the client. */
+    public void run(Runnable action) {
+        try {
+            connection.execute(action);
+        } catch (RejectedExecutionException clientIsClosing) {
+            dead = true;
+        }
+    }
+
+    /** Runs the action on the event loop after a delay. Netty's own timers would spin for half a millisecond before each deadline. */
+    public void runIn(long nanos, Runnable action) {
+        scheduler.later(nanos, () -> run(action));
+    }
+
+    /** Closes the connection without waiting for replies. */
+    public void close() {
+        if (closing.compareAndSet(false, true)) {
+            connection.drop();
+        }
+    }
+
+    /** Closes the connection as soon as it has answered everything or falls silent. */
+    public void retire() {
+        retire(0, false);
+    }
+
+    /**
+     * Closes the connection as soon as it has answered everything, or is silent after a grace period.
+     *
+     * @param alive whether the node has just answered elsewhere. If so, the period begins now, and otherwise at the last reply
+     */
+    public void retire(long graceNanos, boolean alive) {
+        run(() -> {
+            long now = scheduler.now();
+            retiring = true;
+            retiresAt = (alive ? now : lastReadAt) + graceNanos;
+            if (inFlight.isEmpty() || (silent && now - retiresAt >= 0)) {
+                close();
+            }
+        });
+    }
+
+    private void drain() {
+        scheduled.set(false);
+        if (dead) {
+            return;
+        }
+        long now = scheduler.now();
+        List<Attempt> sending = new ArrayList<>();
+        outbox.takeAll(sending);
+        sending.removeIf(attempt -> attempt.call != null && !attempt.call.send(address));
+        traffic.compose(sending, this, now);
+        if (sending.isEmpty()) {
+            return;
+        }
+        for (int i = 0; i < sending.size(); i++) {
+            Attempt attempt = sending.get(i);
+            attempt.sentAt = now;
+            inFlight.add(attempt);
+        }
+        write(sending);
+        sweepSoon();
+    }
+
+    /** Writes all attempts with one flush. Each message takes one buffer, so none may grow large. */
+    private void write(List<Attempt> sending) {
+        int from = 0;
+        int bytes = 0;
+        for (int i = 0; i < sending.size(); i++) {
+            bytes += sending.get(i).length();
+            if (bytes > MESSAGE_BYTES) {
+                connection.writeTogether(sending.subList(from, i + 1), bytes);
+                from = i + 1;
+                bytes = 0;
+            }
+        }
+        if (from < sending.size()) {
+            connection.writeTogether(sending.subList(from, sending.size()), bytes);
+        }
+        connection.flush();
+    }
+
+    /** @param wanted false if the attempt was abandoned before its reply came */
+    void replied(Attempt attempt, boolean wanted) {
+        takeOff(attempt);
+        if (silent) {
+            silent = false;
+            traffic.answering(this);
+        }
+        if (wanted && attempt.own != null) {
+            attempt.own.answered(attempt);
+        } else if (wanted && attempt.call != null) {
+            traffic.replied(attempt, attempt.call, this);
+        }
+        if (retiring && inFlight.isEmpty()) {
+            close();
+        }
+    }
+
+    /** Lettuce has failed the attempt, and is about to report the loss of the socket. */
+    void failed(Attempt attempt) {
+        takeOff(attempt);
+        brokenOff.add(attempt);
+    }
+
+    private void takeOff(Attempt attempt) {
+        if (inFlight.peekFirst() == attempt) {
+            inFlight.pollFirst();
+        } else {
+            inFlight.remove(attempt);
+        }
+    }
+
+    private void die() {
+        dead = true;
+        List<Attempt> open = new ArrayList<>(brokenOff);
+        open.addAll(abandonAll());
+        brokenOff.clear();
+        inFlight.clear();
+        List<Attempt> unsent = new ArrayList<>();
+        outbox.close(unsent);
+        open.addAll(unsent);
+        List<Attempt.Own> owners = new ArrayList<>();
+        open.removeIf(attempt -> attempt.own != null && owners.add(attempt.own));
+        try {
+            traffic.lost(this, open);
+        } finally {
+            owners.forEach(Attempt.Own::lost);
+        }
+    }
+
+    private void sweepSoon() {
+        if (!sweeping && !inFlight.isEmpty()) {
+            sweeping = true;
+            runIn(SWEEP, this::sweep);
+        }
+    }
+
+    private void sweep() {
+        sweeping = false;
+        Attempt oldest = inFlight.peekFirst();
+        if (oldest == null || dead) {
+            return;
+        }
+        long now = scheduler.now();
+        // A long reply that is still coming in is no silence.
+        long age = Math.min(now - oldest.sentAt, now - lastReadAt);
+        if (age > socketTimeoutNanos) {
+            silent = true;
+            traffic.silent(this, age);
+            if (retiring && now - retiresAt >= 0) {
+                close();
+            }
+        }
+        sweepSoon();
+    }
+
+    /** Gives up the attempts that are written and unanswered, and returns them, oldest first. */
+    public List<Attempt> abandonAll() {
+        List<Attempt> given = new ArrayList<>(inFlight);
+        given.removeIf(Attempt::isDone);
+        given.forEach(Attempt::abandon);
+        return given;
+    }
+
+    public boolean hasOnlyEndedCalls() {
+        return !inFlight.isEmpty()
+                && inFlight.stream().allMatch(attempt -> attempt.call == null || attempt.call.isDone());
+    }
+
+    @Override
+    public String toString() {
+        return address + " (connection " + identity.connectionId() + ")";
+    }
+}

@@ -1,0 +1,69 @@
+package dev.lockstep.client.internal.link;
+
+import dev.lockstep.client.UnsafeSetting;
+import dev.lockstep.client.internal.runtime.Events;
+import io.lettuce.core.codec.StringCodec;
+import io.lettuce.core.output.MapOutput;
+import io.lettuce.core.protocol.Command;
+import io.lettuce.core.protocol.CommandArgs;
+import io.lettuce.core.protocol.CommandType;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The question to each server, once per process, whether it has settings under which replication offsets do not tell what
+ * data it holds. Thread-safe.
+ */
+final class SettingsCheck {
+    /* repl-diskless-load flush-before-load: a replica whose full copy breaks off has lost its old data and still tells its
+     * old offset. replica-ignore-maxmemory no: a replica removes keys by itself, at offsets at which its primary has them. */
+
+    private static final Logger log = LoggerFactory.getLogger(SettingsCheck.class);
+
+    private record Rule(String name, String unsafe, String consequence) {}
+
+    private static final List<Rule> RULES = List.of(
+            new Rule(
+                    "repl-diskless-load",
+                    "flush-before-load",
+                    "a replica whose full copy breaks off is empty, but still reports its old offset."
+                            + " Set it to disabled or swapdb"),
+            new Rule(
+                    "replica-ignore-maxmemory",
+                    "no",
+                    "a replica evicts keys that its primary still has, and does not report which. Set it to yes"));
+
+    private final Events events;
+    private final Set<String> asked = ConcurrentHashMap.newKeySet();
+
+    SettingsCheck(Events events) {
+        this.events = events;
+    }
+
+    /** Asks the process at the other end, unless it was asked before. */
+    void ask(NodeLink link) {
+        if (asked.add(link.identity.runId())) {
+            RULES.forEach(rule -> link.send(question(rule), attempt -> judge(rule, attempt)));
+        }
+    }
+
+    private static Command<String, String, Map<String, String>> question(Rule rule) {
+        return new Command<>(
+                CommandType.CONFIG,
+                new MapOutput<>(StringCodec.UTF8),
+                new CommandArgs<>(StringCodec.UTF8).add("GET").add(rule.name()));
+    }
+
+    private void judge(Rule rule, Attempt attempt) {
+        if (attempt.error() != null) {
+            log.debug("{} does not report its {}: {}", attempt.link, rule.name(), attempt.error());
+        } else if (attempt.getOutput().get() instanceof Map<?, ?> settings
+                && rule.unsafe().equals(settings.get(rule.name()))) {
+            events.unsafe(new UnsafeSetting(attempt.link.address, rule.name(), rule.unsafe(), rule.consequence()));
+        }
+    }
+}

@@ -1,0 +1,95 @@
+package dev.lockstep.client.internal.link;
+
+import dev.lockstep.client.internal.command.Redirect;
+import dev.lockstep.client.internal.history.Lineage;
+import dev.lockstep.client.internal.history.ShardHistory;
+import dev.lockstep.client.internal.runtime.Counters;
+import dev.lockstep.client.internal.runtime.Environment;
+import dev.lockstep.client.internal.runtime.Events;
+import dev.lockstep.client.internal.runtime.Scheduler;
+import dev.lockstep.client.internal.runtime.TopologySource;
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.Role;
+import dev.lockstep.topology.Shard;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** What every lane of a shard may use: the shard's history, the clock, new links, and the topology. It leads to no lane. Thread-safe. */
+public final class ShardContext {
+
+    /** A link counts as half-open if it stays silent for so long while its server answers the topology's probes. */
+    public static final long HALF_OPEN_AFTER = TimeUnit.SECONDS.toNanos(2);
+
+    public final ShardHistory history;
+    public final LinkOpener opener;
+    public final Scheduler scheduler;
+    public final Events events;
+    public final Counters counters;
+
+    /** Whether slots can move to another shard, as in a Redis Cluster. */
+    public final boolean slotsMove;
+
+    private final Environment environment;
+    private final TopologySource topology;
+
+    public ShardContext(String name, Environment environment, LinkOpener opener) {
+        this.environment = environment;
+        this.opener = opener;
+        this.scheduler = environment.scheduler();
+        this.events = environment.events();
+        this.counters = events.counters();
+        this.topology = environment.topology();
+        this.slotsMove = topology.slots() > 0;
+        this.history = new ShardHistory(name, topology.histories());
+    }
+
+    public String name() {
+        return history.name();
+    }
+
+    /** See {@link Environment#problem}. */
+    public String problem() {
+        return environment.problem();
+    }
+
+    /** The redirect in a node's error; null if there is no error, or another one. */
+    @Nullable
+    public Redirect redirect(@Nullable String error, NodeAddress node) {
+        Redirect read = error == null || !slotsMove
+                ? null
+                : Redirect.read(error, node, environment.deployment().addressTranslation());
+        return read == null ? null : read.towards(topology::known);
+    }
+
+    /** Passes a node's report on to the topology, if its role or its history is a surprise. */
+    public void heard(NodeAddress node, ReplicationInfo info, @Nullable Role expected) {
+        Lineage known = history.lineage();
+        if (known == null || !known.history().equals(info.position().history()) || info.role() != expected) {
+            topology.histories().learn(info);
+            topology.learn(node, info);
+        }
+    }
+
+    /** Makes the topology probe the node now. */
+    public void suspect(NodeAddress node, String why) {
+        topology.suspect(node, why);
+    }
+
+    /** Whether the node answers on the topology's own connection. */
+    public boolean answersProbes(NodeAddress address) {
+        for (Shard shard : topology.current().shards()) {
+            Node node = shard.primary();
+            if (node != null && node.address().equals(address)) {
+                return node.reachable();
+            }
+            for (Node replica : shard.replicas()) {
+                if (replica.address().equals(address)) {
+                    return replica.reachable();
+                }
+            }
+        }
+        return false;
+    }
+}

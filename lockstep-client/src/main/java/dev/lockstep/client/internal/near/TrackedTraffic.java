@@ -1,0 +1,247 @@
+package dev.lockstep.client.internal.near;
+
+import dev.lockstep.client.internal.call.Call;
+import dev.lockstep.client.internal.call.KeepRequest;
+import dev.lockstep.client.internal.command.OwnCommand;
+import dev.lockstep.client.internal.command.Redirect;
+import dev.lockstep.client.internal.history.TrackingPeriod;
+import dev.lockstep.client.internal.link.Attempt;
+import dev.lockstep.client.internal.link.NodeLink;
+import dev.lockstep.client.internal.link.ShardContext;
+import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.Role;
+import io.lettuce.core.protocol.CommandType;
+import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The traffic on one connection to a primary that tells of changes: reads whose values are kept, each with its time to live,
+ * and behind each batch a report of where the primary stands.
+ *
+ * <p>Confined to the link's event loop but for {@link #beat} and {@link #end}.
+ */
+final class TrackedTraffic implements NodeLink.Traffic {
+
+    private static final Logger log = LoggerFactory.getLogger(TrackedTraffic.class);
+
+    /** What PTTL says of a key that does not expire. */
+    private static final long FOR_EVER = -1;
+    /** What it says of a key that does not exist. */
+    private static final long NO_KEY = -2;
+
+    private static final long UNKNOWN = -3;
+
+    private final TrackedLane lane;
+    private final ShardContext shard;
+    private final Trackers trackers;
+    private final Tracking tracking;
+    private final ArrayDeque<Batch> batches = new ArrayDeque<>();
+    private volatile boolean beating;
+
+    /** Reads that were written together, and the report behind them. */
+    private final class Batch implements Attempt.Own {
+
+        final TrackingPeriod period = tracking.period();
+        final List<Read> reads = new ArrayList<>();
+
+        @Override
+        public void answered(Attempt report) {
+            NodeLink link = report.link;
+            batches.remove(this);
+            ReplicationInfo info = report.replicationInfo();
+            if (info == null) {
+                lane.unusable(link, "it does not report its replication offset: " + report.error());
+                reads.forEach(Read::elsewhere);
+            } else {
+                judge(this, info, report.sentAt, link);
+            }
+        }
+    }
+
+    /** One read, with the question for how long its value will live behind it. */
+    private final class Read implements Attempt.Own {
+
+        final Attempt attempt;
+        final Call call;
+        final long askedAt;
+        final int moves;
+        private boolean answered;
+        private boolean gone;
+        private long ttlMillis = UNKNOWN;
+
+        Read(Attempt attempt, Call call, long askedAt) {
+            this.attempt = attempt;
+            this.call = call;
+            this.askedAt = askedAt;
+            this.moves = lane.owner.moves(call.slot);
+        }
+
+        /** The second question. The first one has been answered before. */
+        @Override
+        public void answered(Attempt ttl) {
+            @Nullable Object millis = ttl.getOutput().get();
+            answered = true;
+            String error = ttl.error();
+            if (error != null && error.startsWith("NOPERM")) {
+                lane.warn(ttl.link.address + " does not report when keys expire (" + error + "): grant the user +pttl");
+            } else if (millis instanceof Long number) {
+                ttlMillis = number;
+            }
+        }
+
+        /**
+         * Whether the value may be kept. That a key does not exist may not where slots move: it may come to exist on the
+         * other side while its slot is on the way, and nobody tells.
+         */
+        boolean mayBeKept() {
+            boolean exists = ttlMillis >= FOR_EVER;
+            boolean lacks = ttlMillis == NO_KEY && attempt.isBare() && !shard.slotsMove;
+            return attempt.error() == null && (exists || lacks);
+        }
+
+        /** The call goes on as if nobody had wanted to keep its value. */
+        void elsewhere() {
+            if (!gone) {
+                gone = true;
+                lane.elsewhere(call);
+            }
+        }
+    }
+
+    TrackedTraffic(TrackedLane lane, ShardContext shard, Trackers trackers) {
+        this.lane = lane;
+        this.shard = shard;
+        this.trackers = trackers;
+        this.tracking = new Tracking(lane, trackers.reports());
+    }
+
+    /** Has the primary asked where it stands, unless it is being asked already. */
+    void beat(NodeLink link) {
+        beating = true;
+        link.wake();
+    }
+
+    /** Nothing that came over the connection is believed any more. */
+    void end() {
+        if (tracking.end()) {
+            trackers.lost();
+        }
+    }
+
+    /** The server has told that keys have changed; null for all of them. */
+    void changed(@Nullable List<ByteBuffer> keys) {
+        try {
+            if (keys != null) {
+                keys.forEach(trackers::changed);
+                return;
+            }
+        } catch (RuntimeException e) { // a bug, but nothing old must come of it
+            log.error("An invalidation could not be passed on, so the near cache drops all its values", e);
+        }
+        tracking.everythingChanged();
+        trackers.lost();
+    }
+
+    @Override
+    public void compose(List<Attempt> sending, NodeLink link, long now) {
+        if (sending.isEmpty() && !(beating && batches.isEmpty())) {
+            return;
+        }
+        beating = false;
+        Batch batch = new Batch();
+        List<Attempt> all = new ArrayList<>(2 * sending.size() + 1);
+        for (Attempt attempt : sending) {
+            all.add(attempt);
+            if (attempt.call != null) {
+                Read read = new Read(attempt, attempt.call, now);
+                batch.reads.add(read);
+                all.add(new Attempt(
+                        OwnCommand.number(
+                                CommandType.PTTL, read.call.request.arguments().get(0)),
+                        link,
+                        read));
+            }
+        }
+        all.add(Attempt.info(link, batch));
+        sending.clear();
+        sending.addAll(all);
+        batches.add(batch);
+    }
+
+    /** What a node answers that is not responsible, or not any more, does not count. */
+    @Override
+    public void replied(Attempt attempt, Call call, NodeLink link) {
+        String error = attempt.error();
+        if (Redirect.isOfNoPrimary(error) || shard.redirect(error, link.address) != null) {
+            for (Batch batch : batches) {
+                batch.reads.stream().filter(read -> read.attempt == attempt).forEach(Read::elsewhere);
+            }
+        }
+    }
+
+    private void judge(Batch batch, ReplicationInfo info, long askedAt, NodeLink link) {
+        shard.heard(link.address, info, Role.PRIMARY);
+        TrackingPeriod.Report report = tracking.reported(info, askedAt);
+        boolean sound = report != null && link.address.equals(lane.primary.address());
+        for (Read read : batch.reads) {
+            if (report == null || !sound) {
+                read.elsewhere();
+            } else if (read.answered && !read.gone) {
+                read.gone = true;
+                deliver(batch, read, report);
+            }
+        }
+        if (info.role() != Role.PRIMARY) {
+            lane.unusable(link, "it says that it is a replica");
+        } else if (!sound) {
+            lane.primary.sample(); // it may have a new history that calls do not know of yet
+        }
+    }
+
+    private void deliver(Batch batch, Read read, TrackingPeriod.Report report) {
+        Call call = read.call;
+        KeepRequest keep = call.keep;
+        read.attempt.seen = report.position();
+        if (keep != null && read.mayBeKept()) {
+            keep.grant(call, call.floor(shard.history), batch.period, read.moves, read.askedAt, read.ttlMillis);
+        }
+        shard.counters.primaryReads.increment();
+        lane.owner.answer(read.attempt, call);
+    }
+
+    @Override
+    public void silent(NodeLink link, long forNanos) {
+        link.abandonAll();
+        giveBack();
+        lane.silent(link, forNanos);
+    }
+
+    private void giveBack() {
+        List<Batch> open = List.copyOf(batches);
+        batches.clear();
+        open.forEach(batch -> batch.reads.forEach(Read::elsewhere));
+    }
+
+    @Override
+    public void answering(NodeLink link) {
+        lane.answering(link);
+    }
+
+    @Override
+    public void lost(NodeLink link, List<Attempt> open) {
+        lane.lost(link, this);
+        List<Attempt> unsent = new ArrayList<>(open);
+        batches.forEach(batch -> batch.reads.forEach(read -> unsent.remove(read.attempt)));
+        giveBack();
+        for (Attempt attempt : unsent) {
+            if (attempt.call != null) {
+                lane.elsewhere(attempt.call);
+            }
+        }
+    }
+}

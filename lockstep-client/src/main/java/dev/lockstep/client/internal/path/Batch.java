@@ -1,0 +1,95 @@
+package dev.lockstep.client.internal.path;
+
+import dev.lockstep.client.RefusedException;
+import dev.lockstep.client.internal.command.CommandTraits;
+import dev.lockstep.client.internal.command.Request;
+import dev.lockstep.client.lettuce.Batched;
+import io.lettuce.core.RedisCommandInterruptedException;
+import io.lettuce.core.internal.ExceptionFactory;
+import io.lettuce.core.output.CommandOutput;
+import io.lettuce.core.protocol.RedisCommand;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicInteger;
+import org.jspecify.annotations.Nullable;
+
+/** Calls that are made together, and waited for together. Each is a call of its own, with all that its view promises. */
+public final class Batch {
+
+    private final CommandPath path;
+    private final CallQueue queue;
+    private final List<Batched<?, ?, ?>> all = new ArrayList<>();
+    private final List<Batched<?, ?, ?>> accepted = new ArrayList<>();
+    private final List<Request> requests = new ArrayList<>(); // of the accepted ones
+    private final AtomicInteger open = new AtomicInteger(1); // and one until all are made
+    private final CountDownLatch done = new CountDownLatch(1);
+    private final Runnable ended = this::ended;
+    private boolean readsReplicas;
+    private boolean mayOvertake;
+
+    public Batch(CommandPath path, CallQueue queue) {
+        this.path = path;
+        this.queue = queue;
+    }
+
+    /** Encodes it at once: nothing is as near to the processor as what was just made. */
+    public void add(RedisCommand<?, ?, ?> command) {
+        CommandTraits traits = CommandPath.checkShareable(command);
+        Batched<?, ?, ?> call = new Batched<>(command, ended);
+        open.incrementAndGet();
+        all.add(call);
+        try {
+            Request request = Request.of(command);
+            requests.add(request);
+            accepted.add(call);
+            mayOvertake |= !traits.isKnown() || traits.blocks(request) || (readsReplicas && !traits.isRead());
+            readsReplicas |= path.isForReplicas(traits);
+        } catch (RefusedException e) {
+            call.completeExceptionally(e);
+        }
+    }
+
+    private void ended() {
+        if (open.decrementAndGet() == 0) {
+            done.countDown();
+        }
+    }
+
+    /** Makes all calls, in order, and waits for their ends. What failed has its exception in its place. */
+    public List<@Nullable Object> run() {
+        if (mayOvertake) {
+            for (int i = 0; i < accepted.size(); i++) {
+                queue.add(path, accepted.get(i), requests.get(i), true);
+            }
+        } else {
+            path.dispatchAll(accepted, requests);
+        }
+        ended();
+        try {
+            done.await(); // each call ends within its time
+        } catch (InterruptedException e) {
+            all.forEach(Batched::cancel);
+            Thread.currentThread().interrupt();
+            throw new RedisCommandInterruptedException(e);
+        }
+        List<@Nullable Object> answers = new ArrayList<>(all.size());
+        for (Batched<?, ?, ?> call : all) {
+            answers.add(answer(call));
+        }
+        return Collections.unmodifiableList(answers);
+    }
+
+    private static @Nullable Object answer(Batched<?, ?, ?> call) {
+        Throwable failure = call.failure();
+        if (failure != null) {
+            return failure;
+        }
+        @Nullable CommandOutput<?, ?, ?> output = call.getOutput();
+        if (output == null) {
+            return null;
+        }
+        return output.hasError() ? ExceptionFactory.createExecutionException(output.getError()) : output.get();
+    }
+}

@@ -1,0 +1,91 @@
+package dev.lockstep.client.internal.path;
+
+import dev.lockstep.client.OnRollback;
+import dev.lockstep.client.RepairPolicy;
+import dev.lockstep.client.internal.call.Confirmation;
+import dev.lockstep.client.internal.call.Deadlines;
+import dev.lockstep.client.internal.call.Freshness;
+import dev.lockstep.client.internal.call.Policy;
+import dev.lockstep.client.internal.history.Floors;
+import dev.lockstep.client.internal.route.Routes;
+import dev.lockstep.client.internal.runtime.Environment;
+import dev.lockstep.client.internal.runtime.Limits;
+import dev.lockstep.client.lettuce.Dispatcher;
+import dev.lockstep.client.lettuce.Facade;
+import dev.lockstep.topology.internal.KeySlot;
+import io.lettuce.core.ClientOptions;
+import io.lettuce.core.codec.RedisCodec;
+import io.lettuce.core.codec.StringCodec;
+import java.nio.ByteBuffer;
+import java.time.Duration;
+import java.util.Map;
+
+/** A client without the things that it must close: the routes, the deadlines, and the paths that lead to them. Thread-safe. */
+public final class ClientCore {
+
+    public final Environment environment;
+    public final Routes routes;
+    public final Deadlines deadlines = new Deadlines();
+    final KeyTimeouts keyTimeouts;
+
+    /** The policy of the client's view {@code primary()}. All other policies are made from it. */
+    public final Policy policy;
+
+    private final BlockingCommands blockingCommands;
+
+    /** @param floors those of the client's own views */
+    public ClientCore(
+            Environment environment,
+            Limits limits,
+            Map<String, Duration> keyTimeouts,
+            OnRollback onRollback,
+            Floors floors) {
+        this.environment = environment;
+        this.routes = new Routes(environment, limits);
+        this.keyTimeouts = new KeyTimeouts(keyTimeouts);
+        long timeout = environment.deployment().timeout().toNanos();
+        this.policy = new Policy(
+                Freshness.PRIMARY, false, timeout, Confirmation.NONE, RepairPolicy.REPORT, onRollback, floors);
+        this.blockingCommands = new BlockingCommands(path(policy.onRollback(OnRollback.REPORT), StringCodec.UTF8));
+        environment.scheduler().every(Deadlines.SWEEP, this::sweep);
+    }
+
+    private void sweep() {
+        if (deadlines.sweep(now()) > 0) {
+            routes.sweep();
+        }
+    }
+
+    public long now() {
+        return environment.scheduler().now();
+    }
+
+    public CommandPath path(Policy chosen, RedisCodec<?, ?> codec) {
+        return new CommandPath(this, chosen, codec);
+    }
+
+    public CallQueue newQueue() {
+        return new CallQueue(blockingCommands, environment.scheduler()::execute);
+    }
+
+    /** Lettuce's typed API over a dispatcher. */
+    public <K, V> Facade<K, V> facade(Dispatcher dispatcher, RedisCodec<K, V> codec, Policy chosen) {
+        return Facade.over(
+                dispatcher,
+                codec,
+                Duration.ofNanos(chosen.timeoutNanos()),
+                ClientOptions.create(),
+                environment.resources());
+    }
+
+    /** The slot of a key; -1 without a Redis Cluster. */
+    public <K> int slotOf(RedisCodec<K, ?> codec, K key) {
+        if (!routes.sharded()) {
+            return -1;
+        }
+        ByteBuffer encoded = codec.encodeKey(key);
+        byte[] bytes = new byte[encoded.remaining()];
+        encoded.duplicate().get(bytes);
+        return KeySlot.of(bytes);
+    }
+}

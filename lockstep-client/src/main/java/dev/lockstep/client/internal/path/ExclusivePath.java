@@ -1,0 +1,393 @@
+package dev.lockstep.client.internal.path;
+
+import dev.lockstep.client.NoPrimaryException;
+import dev.lockstep.client.NotSentException;
+import dev.lockstep.client.OutcomeUnknownException;
+import dev.lockstep.client.RefusedException;
+import dev.lockstep.client.internal.call.Call;
+import dev.lockstep.client.internal.call.Policy;
+import dev.lockstep.client.internal.command.CommandTraits;
+import dev.lockstep.client.internal.command.OwnCommand;
+import dev.lockstep.client.internal.command.Redirect;
+import dev.lockstep.client.internal.command.Request;
+import dev.lockstep.client.internal.history.Floor;
+import dev.lockstep.client.internal.history.Mark;
+import dev.lockstep.client.internal.link.LinkIdentity;
+import dev.lockstep.client.internal.link.LinkOpener;
+import dev.lockstep.client.internal.route.ShardRoute;
+import dev.lockstep.client.internal.runtime.Connection;
+import dev.lockstep.client.internal.runtime.Durations;
+import dev.lockstep.client.lettuce.Dispatcher;
+import dev.lockstep.client.lettuce.ObservedCommand;
+import dev.lockstep.topology.NodeAddress;
+import io.lettuce.core.RedisCommandTimeoutException;
+import io.lettuce.core.protocol.CommandType;
+import io.lettuce.core.protocol.ProtocolKeyword;
+import io.lettuce.core.protocol.RedisCommand;
+import java.net.InetSocketAddress;
+import java.net.SocketAddress;
+import java.time.Duration;
+import java.util.Queue;
+import java.util.Set;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** The path of the calls on an exclusive connection: straight to it, each with its deadline, none ever repeated. */
+public final class ExclusivePath implements Dispatcher {
+
+    /* A transaction is executed as a whole or not at all. The server sees to that for what it refuses itself; what does not even
+     * get there, since it was refused here, has ended before it was sent, or could not be written, it cannot know. So EXEC is
+     * sent only if everything before it was: that is known on the event loop, at its turn. Otherwise a DISCARD goes in its place. */
+
+    /** One MULTI with what follows it, until its EXEC or DISCARD. */
+    private static final class Transaction {
+        final Queue<Call> calls = new ConcurrentLinkedQueue<>();
+        volatile boolean mayBeExecuted;
+
+        /** What was not sent of it, and why; null as long as there is nothing. */
+        volatile @Nullable Throwable gap;
+
+        void lacks(Throwable why) {
+            if (gap == null) {
+                gap = why;
+            }
+        }
+    }
+
+    /**
+     * A call and the transaction that it is part of.
+     *
+     * @param transaction null outside of any; the EXEC itself is outside, as its reply is the outcome
+     * @param executes the transaction that an EXEC executes; null for all other commands
+     */
+    private record Entry(
+            Call call,
+            @Nullable Transaction transaction,
+            @Nullable Transaction executes) {}
+
+    private static final long POLL = TimeUnit.MILLISECONDS.toNanos(2);
+
+    private final ClientCore core;
+    private final NodeAddress address;
+    private final LinkIdentity identity;
+    private final Connection connection;
+    private final Consumer<String> follower = this::movedTo;
+    private final ShardRoute shard;
+    private final int slot;
+    private volatile Policy policy;
+
+    private final Queue<Entry> pending = new ConcurrentLinkedQueue<>();
+    private final AtomicBoolean closing = new AtomicBoolean();
+    private @Nullable Transaction begun; // of the one thread that uses the connection
+    private volatile boolean dead;
+
+    private ExclusivePath(ClientCore core, LinkOpener.Greeted greeted, ShardRoute shard, int slot, Policy policy) {
+        this.core = core;
+        this.address = greeted.address();
+        this.identity = greeted.identity();
+        this.connection = greeted.connection();
+        this.shard = shard;
+        this.slot = slot;
+        this.policy = policy;
+        shard.exclusives.add(follower);
+        onLoop(() -> connection.onLoss(this::lost));
+    }
+
+    /**
+     * Connects to the primary, and waits for one within the policy's timeout. An interrupt does not end the wait.
+     *
+     * @param slot the slot of all keys on the connection; -1 without a Redis Cluster
+     */
+    public static ExclusivePath open(ClientCore core, Policy policy, int slot) {
+        long deadline = core.now() + policy.timeoutNanos();
+        boolean interrupted = false;
+        try {
+            while (true) {
+                interrupted |= Thread.interrupted();
+                ShardRoute shard = core.routes.owner(slot);
+                LinkOpener.Greeted greeted = shard == null ? null : connect(shard, deadline - core.now());
+                if (shard != null && greeted != null) {
+                    return new ExclusivePath(core, greeted, shard, slot, policy);
+                }
+                if (core.routes.isClosed()) {
+                    throw new NotSentException("No exclusive connection was opened: this Lockstep is closed");
+                }
+                if (core.now() - deadline > 0) {
+                    throw new NoPrimaryException(
+                            "No exclusive connection was opened within " + Durations.text(policy.timeoutNanos()) + ": "
+                                    + (shard == null ? core.routes.destination(slot) : shard).trouble());
+                }
+                core.environment.scheduler().await(new CompletableFuture<>(), POLL);
+            }
+        } finally {
+            if (interrupted) {
+                Thread.currentThread().interrupt();
+            }
+        }
+    }
+
+    /** Has a time limit of its own, since Lettuce's limit needs the event loop, which may be blocked or gone. */
+    private static LinkOpener.@Nullable Greeted connect(ShardRoute shard, long withinNanos) {
+        NodeAddress primary = shard.primary.address();
+        if (primary == null) {
+            return null;
+        }
+        CompletableFuture<LinkOpener.Greeted> connecting =
+                shard.context.opener.connect(primary).toCompletableFuture();
+        shard.context.scheduler.await(connecting, withinNanos);
+        if (connecting.isDone() && !connecting.isCompletedExceptionally()) {
+            return connecting.join();
+        }
+        connecting.thenAccept(late -> late.connection().drop());
+        shard.context.suspect(primary, "no exclusive connection");
+        return null;
+    }
+
+    @Override
+    public SocketAddress peer() {
+        return InetSocketAddress.createUnresolved(address.host(), address.port());
+    }
+
+    @Override
+    public @Nullable RuntimeException refusal(RedisCommand<?, ?, ?> command) {
+        RuntimeException refusal = refusalOf(command);
+        Transaction open = begun;
+        if (refusal != null && open != null) {
+            open.lacks(refusal);
+        }
+        return refusal;
+    }
+
+    private @Nullable RuntimeException refusalOf(RedisCommand<?, ?, ?> command) {
+        Request request;
+        try {
+            request = Request.of(command);
+        } catch (RefusedException e) {
+            return e;
+        }
+        if (slot < 0) {
+            return null;
+        }
+        Set<Integer> slots = SlotPath.slots(command.getType(), request);
+        slots.remove(slot);
+        if (slots.isEmpty()) {
+            return null;
+        }
+        slots.add(slot);
+        return SlotPath.crossSlot(command.getType(), slots);
+    }
+
+    @Override
+    public void dispatch(RedisCommand<?, ?, ?> command) {
+        Call call = new Call(command, Request.of(command), CommandTraits.of(command), -1, policy, core.now());
+        call.goesTo(shard);
+        if (call.failsIfBlocking(connection)) {
+            Transaction open = begun;
+            if (open != null) {
+                open.lacks(new RefusedException(call.name() + " was called on the thread that would bring its answer"));
+            }
+            return;
+        }
+        if (dead || closing.get()) {
+            call.fail(new NotSentException(call.name() + " was not sent: this exclusive connection to " + address
+                    + (dead ? " was lost" : " is closed") + ". Open another one with Lockstep.exclusive()"));
+            return;
+        }
+        Transaction open = begun;
+        Transaction within = transactionOf(command.getType());
+        if (within != null && isWrite(call)) {
+            within.calls.add(call);
+        }
+        Entry entry = new Entry(call, within, command.getType() == CommandType.EXEC ? open : null);
+        pending.removeIf(former -> former.call.isDone());
+        pending.add(entry);
+        core.deadlines.add(call);
+        closeWhenUnanswered(command);
+        RedisCommand<?, ?, ?> observed = observed(command, entry);
+        onLoop(() -> {
+            Transaction executed = entry.executes;
+            Throwable gap = executed == null ? null : executed.gap;
+            if (dead) {
+                fail(entry);
+            } else if (executed != null && gap != null) {
+                discard(entry, executed, gap);
+            } else if (call.send(address)) {
+                connection.write(observed);
+            } else if (within != null) {
+                within.lacks(new NotSentException(call.name() + " had ended before it was sent"));
+            }
+        });
+    }
+
+    /** In the place of an EXEC. */
+    private void discard(Entry exec, Transaction transaction, Throwable gap) {
+        connection.write(OwnCommand.text(CommandType.DISCARD));
+        String why =
+                "The transaction was not executed, and is discarded: a command of it was not sent. " + gap.getMessage();
+        NotSentException failure =
+                gap instanceof RefusedException ? new RefusedException(why, gap) : new NotSentException(why, gap);
+        for (Entry entry : pending) {
+            if (entry.transaction == transaction) {
+                entry.call.fail(failure);
+            }
+        }
+        exec.call.fail(failure);
+    }
+
+    /** Which transaction the command belongs to, seen in the order of the calls. */
+    private @Nullable Transaction transactionOf(ProtocolKeyword type) {
+        if (type == CommandType.MULTI) {
+            begun = new Transaction();
+        }
+        Transaction current = begun;
+        if (current != null && (type == CommandType.EXEC || type == CommandType.DISCARD)) {
+            current.mayBeExecuted = type == CommandType.EXEC;
+            begun = null;
+            return null;
+        }
+        return current;
+    }
+
+    /** After a call whose answer may still come, nothing else on the connection could be told apart from its effects. */
+    private void closeWhenUnanswered(RedisCommand<?, ?, ?> command) {
+        if (command instanceof CompletableFuture<?> future) {
+            future.whenComplete((result, failure) -> {
+                if (failure instanceof RedisCommandTimeoutException
+                        || failure instanceof OutcomeUnknownException
+                        || failure instanceof CancellationException) {
+                    close();
+                }
+            });
+        }
+    }
+
+    private <K, V, T> RedisCommand<K, V, T> observed(RedisCommand<K, V, T> command, Entry entry) {
+        return new ObservedCommand<>(command, new ObservedCommand.Sender() {
+            @Override
+            public void answered(ObservedCommand<?, ?, ?> reply) {
+                ExclusivePath.this.answered(entry, reply);
+            }
+
+            @Override
+            public void failed(Throwable why) {
+                Transaction within = entry.transaction;
+                if (within != null) {
+                    within.lacks(why);
+                }
+            }
+        });
+    }
+
+    /** On the event loop, before the caller learns of the answer: what it wrote must be seen by session reads. */
+    private void answered(Entry entry, ObservedCommand<?, ?, ?> reply) {
+        Call call = entry.call;
+        String error = reply.reply().getError();
+        Redirect redirect = shard.context.redirect(error, address);
+        if (redirect != null) {
+            core.routes.moved(slot, redirect, shard);
+            call.fail(new NotSentException(
+                    call.name() + " was not executed: its slot is not served by " + address + " now (" + redirect.text()
+                            + "). Close this exclusive connection and begin again on another one"));
+            return;
+        }
+        if (entry.transaction != null) {
+            reply.deliver(); // queued; the EXEC's answer counts
+            return;
+        }
+        Mark mark = shard.primary.nowOn(identity.runId());
+        if (mark == null) {
+            call.floor(shard.history).lose(); // it was executed by a node that is not the primary any more
+        } else {
+            Floor floor = call.floor(shard.history);
+            floor.raise(floor.allKeys(), mark);
+        }
+        if (error == null) {
+            wrote(entry, mark, reply);
+        }
+        if (call.isDurable() && error == null && (isWrite(call) || entry.executes != null)) {
+            pending.remove(entry); // it is executed: what becomes of the connection does not matter to it
+            shard.primary.demand();
+            shard.commit.await(call, mark, reply::deliver, core.now());
+        } else {
+            reply.deliver();
+        }
+    }
+
+    private void wrote(Entry entry, @Nullable Mark mark, ObservedCommand<?, ?, ?> reply) {
+        if (entry.executes != null && !reply.reply().isDiscarded()) {
+            entry.executes.calls.forEach(call -> shard.losses.wrote(call, mark));
+            policy.floors().wrote(entry.call.traits, entry.call.request, mark, shard.history);
+        } else if (isWrite(entry.call)) {
+            shard.losses.wrote(entry.call, mark);
+            policy.floors().wrote(entry.call.traits, entry.call.request, mark, shard.history);
+        }
+    }
+
+    /** The commands that have no place on a shared view change a connection, not data. */
+    private static boolean isWrite(Call call) {
+        return !call.traits.isRead() && call.traits.refusal() == null;
+    }
+
+    private void lost() {
+        dead = true;
+        shard.exclusives.remove(follower);
+        boolean unanswered = false;
+        for (Entry entry = pending.poll(); entry != null; entry = pending.poll()) {
+            unanswered |= !entry.call.traits.isRead() && !entry.call.command.isDone();
+            fail(entry);
+        }
+        if (unanswered) {
+            shard.primary.fence(identity);
+        }
+        if (!closing.get()) {
+            shard.context.suspect(address, "exclusive connection lost");
+        }
+    }
+
+    private void fail(Entry entry) {
+        if (entry.transaction != null && !entry.transaction.mayBeExecuted) {
+            entry.call.fail(new NotSentException("The transaction on the exclusive connection to " + address
+                    + " was not executed: the connection was lost before EXEC. It is safe to begin it again"));
+        } else {
+            entry.call.giveUp("before the connection was lost", "the exclusive connection to " + address + " was lost");
+        }
+    }
+
+    private void onLoop(Runnable action) {
+        try {
+            connection.execute(action);
+        } catch (RejectedExecutionException clientIsClosed) {
+            dead = true;
+        }
+    }
+
+    /** Another process has become the primary: this connection's writes would be lost. */
+    private void movedTo(String runId) {
+        if (!identity.runId().equals(runId)) {
+            close();
+        }
+    }
+
+    @Override
+    public void timeout(Duration timeout) {
+        policy = policy.within(timeout);
+    }
+
+    @Override
+    public boolean isOpen() {
+        return !dead && !closing.get();
+    }
+
+    @Override
+    public void close() {
+        if (closing.compareAndSet(false, true)) {
+            connection.drop();
+        }
+    }
+}

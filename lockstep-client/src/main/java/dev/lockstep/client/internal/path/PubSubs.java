@@ -1,0 +1,223 @@
+package dev.lockstep.client.internal.path;
+
+import dev.lockstep.client.NoPrimaryException;
+import dev.lockstep.client.internal.route.Routes;
+import dev.lockstep.client.internal.route.ShardRoute;
+import dev.lockstep.client.lettuce.FollowingPubSub;
+import dev.lockstep.client.lettuce.PubSubClient;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.NodeAddress;
+import io.lettuce.core.ClientOptions.DisconnectedBehavior;
+import io.lettuce.core.RedisChannelHandler;
+import io.lettuce.core.RedisException;
+import io.lettuce.core.RedisURI;
+import io.lettuce.core.codec.RedisCodec;
+import io.lettuce.core.protocol.DefaultEndpoint;
+import io.lettuce.core.pubsub.StatefulRedisPubSubConnection;
+import io.lettuce.core.resource.ClientResources;
+import io.netty.util.concurrent.FastThreadLocalThread;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.Future;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The connections for messages, each of which follows the primary of its slot's shard; of some shard, if it has no slot.
+ *
+ * <p>The one kind of connection that Lettuce may restore by itself: subscriptions change nothing when they are repeated.
+ * Thread-safe.
+ */
+public final class PubSubs {
+
+    private static final Logger log = LoggerFactory.getLogger(PubSubs.class);
+
+    private static final int ANY_SLOT = -1;
+    private static final long PING_EVERY = TimeUnit.SECONDS.toNanos(2);
+
+    private final Deployment deployment;
+    private final PubSubClient client;
+    private final Routes routes;
+    private final List<Following> open = new CopyOnWriteArrayList<>();
+
+    /** One connection, and whom it follows. */
+    private static final class Following {
+
+        final int slot;
+        /** Read by Lettuce at each reconnect, so changing its host moves the connection. */
+        final RedisURI uri;
+
+        final FollowingPubSub<?, ?> connection;
+        volatile ShardRoute shard;
+        volatile @Nullable KeyEvents<?, ?> events;
+
+        // Of the timer's thread.
+        private @Nullable Future<String> ping;
+        private long pingedAt;
+
+        Following(int slot, RedisURI uri, FollowingPubSub<?, ?> connection, ShardRoute shard) {
+            this.slot = slot;
+            this.uri = uri;
+            this.connection = connection;
+            this.shard = shard;
+        }
+
+        /**
+         * Asks for a sign of life when it is time to; false if the last one did not come, though the server answers others.
+         */
+        boolean beat(long now) {
+            Future<String> last = ping;
+            if (last != null && now - pingedAt < PING_EVERY) {
+                return true;
+            }
+            boolean silent = last != null && !last.isDone();
+            if (silent && shard.context.answersProbes(address())) {
+                ping = null;
+                return false;
+            }
+            if (!silent && connection.isOpen()) {
+                pingedAt = now;
+                ping = connection.ping();
+            }
+            return true;
+        }
+
+        NodeAddress address() {
+            return new NodeAddress(uri.getHost(), uri.getPort());
+        }
+    }
+
+    public PubSubs(Deployment deployment, ClientResources resources, Routes routes) {
+        this.deployment = deployment;
+        this.routes = routes;
+        this.client = new PubSubClient(
+                resources,
+                deployment
+                        .clientOptions()
+                        .mutate()
+                        .autoReconnect(true)
+                        // So a subscription waits while the connection is being restored.
+                        .disconnectedBehavior(DisconnectedBehavior.ACCEPT_COMMANDS)
+                        .build());
+    }
+
+    /** A connection for channels of every kind but those of shards. */
+    public <K, V> StatefulRedisPubSubConnection<K, V> open(RedisCodec<K, V> codec) {
+        return open(codec, ANY_SLOT);
+    }
+
+    /** A connection for the shard channels of one slot. */
+    public <K, V> StatefulRedisPubSubConnection<K, V> open(RedisCodec<K, V> codec, int slot) {
+        ShardRoute shard = routes.isClosed() ? null : slot == ANY_SLOT ? routes.any() : routes.owner(slot);
+        NodeAddress to = shard == null ? null : shard.primary.target();
+        if (shard == null || to == null) {
+            throw new NoPrimaryException("No connection for messages was opened: "
+                    + (routes.isClosed() ? "this Lockstep is closed" : "there is no primary"));
+        }
+        RedisURI uri = deployment.dataNode(to);
+        try {
+            FollowingPubSub<K, V> connection = client.connect(codec, uri);
+            Following following = add(slot, uri, connection, shard);
+            connection.onLossOfShardChannels(
+                    () -> following.shard.suspectPrimary("it ended the subscription of a shard channel"));
+            if (slot == ANY_SLOT && routes.sharded()) {
+                KeyEvents<K, V> events = new KeyEvents<>(connection, other -> open(codec, other));
+                following.events = events;
+                connection.onKeyEvents(() -> {
+                    CompletableFuture<Void> spread = events.spread(routes.all(), following.shard);
+                    if (!(Thread.currentThread() instanceof FastThreadLocalThread)) { // which may be needed for it
+                        spread.orTimeout(deployment.timeout().toMillis(), TimeUnit.MILLISECONDS)
+                                .exceptionally(e -> null) // the next beat tries again
+                                .join();
+                    }
+                });
+            }
+            return connection;
+        } catch (RedisException e) {
+            throw new NoPrimaryException(
+                    "No connection for messages was opened to the primary " + to + ": " + e.getMessage());
+        }
+    }
+
+    private <K, V> CompletableFuture<FollowingPubSub<K, V>> open(RedisCodec<K, V> codec, ShardRoute shard) {
+        NodeAddress to = shard.primary.target();
+        if (to == null) {
+            return CompletableFuture.failedFuture(new NoPrimaryException("shard " + shard.name() + " has no primary"));
+        }
+        RedisURI uri = deployment.dataNode(to);
+        return client.connectAsync(codec, uri).thenApply(connection -> {
+            add(ANY_SLOT, uri, connection, shard);
+            return connection;
+        });
+    }
+
+    private Following add(int slot, RedisURI uri, FollowingPubSub<?, ?> connection, ShardRoute shard) {
+        open.removeIf(following -> !following.connection.isOpen() && isClosed(following));
+        Following following = new Following(slot, uri, connection, shard);
+        open.add(following);
+        follow(following); // the primary may have moved while it connected
+        return following;
+    }
+
+    /** The topology has changed. */
+    public void follow() {
+        open.forEach(this::follow);
+    }
+
+    private void follow(Following following) {
+        List<ShardRoute> shards = routes.all();
+        ShardRoute owner = following.slot == ANY_SLOT ? following.shard : routes.namedOwner(following.slot);
+        if (owner == null) {
+            return; // its slot is nobody's now
+        }
+        ShardRoute shard = shards.contains(owner) ? owner : shards.get(0);
+        NodeAddress to = shard.primary.target();
+        following.shard = shard;
+        if (to != null && !isAt(following.uri, to)) {
+            // It reconnects by itself, there, and subscribes again
+            following.uri.setHost(to.host());
+            following.uri.setPort(to.port());
+            endpoint(following).disconnect();
+        }
+    }
+
+    /**
+     * Makes connections anew that have gone silent: whoever only listens does not notice by himself that a firewall or a load
+     * balancer has forgotten his connection. To be called again and again, by one thread.
+     */
+    public void beat(long now) {
+        for (Following following : open) {
+            try {
+                KeyEvents<?, ?> events = following.events;
+                if (events != null) {
+                    events.spread(routes.all(), following.shard);
+                }
+                if (!isClosed(following) && !following.beat(now)) {
+                    log.info("The connection for messages to {} has gone silent; reconnecting", following.address());
+                    endpoint(following).disconnect();
+                }
+            } catch (RuntimeException e) { // it may be closed at this moment; the others are looked at all the same
+                log.debug("A connection for messages could not be checked", e);
+            }
+        }
+    }
+
+    private static boolean isAt(RedisURI uri, NodeAddress node) {
+        return uri.getHost().equals(node.host()) && uri.getPort() == node.port();
+    }
+
+    private static boolean isClosed(Following following) {
+        return ((RedisChannelHandler<?, ?>) following.connection).isClosed();
+    }
+
+    private static DefaultEndpoint endpoint(Following following) {
+        return (DefaultEndpoint) ((RedisChannelHandler<?, ?>) following.connection).getChannelWriter();
+    }
+
+    public void close() {
+        client.close();
+    }
+}

@@ -1,0 +1,223 @@
+package dev.lockstep.client.internal.primary;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.lockstep.client.internal.call.Call;
+import dev.lockstep.client.internal.command.Redirect;
+import dev.lockstep.client.internal.history.Mark;
+import dev.lockstep.client.internal.link.Attempt;
+import dev.lockstep.client.internal.link.CallRouter;
+import dev.lockstep.client.internal.link.NodeLink;
+import dev.lockstep.client.internal.link.ShardContext;
+import dev.lockstep.topology.NodeAddress;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Connections for commands that wait in the server: each has one to itself while it waits, and stands in nobody's way.
+ *
+ * <p>Thread-safe.
+ */
+public final class BlockingLane {
+
+    private static final long RETRY = TimeUnit.MILLISECONDS.toNanos(20);
+    private static final int MOST_IDLE = 8;
+
+    private final ShardContext shard;
+    private final PrimaryLane primary;
+    private final CallRouter router;
+
+    @GuardedBy("this")
+    private final Deque<NodeLink> idle = new ArrayDeque<>();
+
+    @GuardedBy("this")
+    private final Set<NodeLink> all = new LinkedHashSet<>();
+
+    @GuardedBy("this")
+    private boolean closed;
+
+    public BlockingLane(ShardContext shard, PrimaryLane primary, CallRouter router) {
+        this.shard = shard;
+        this.primary = primary;
+        this.router = router;
+    }
+
+    public void submit(Call call) {
+        if (call.isDone()) {
+            return;
+        }
+        if (router.hasLeft(call)) {
+            router.passOn(call);
+            return;
+        }
+        NodeAddress to = primary.address();
+        if (to == null) {
+            retry(call);
+            return;
+        }
+        NodeLink link = takeIdle(to);
+        if (link != null) {
+            send(call, link);
+            return;
+        }
+        shard.opener.open(to, new Turns()).whenComplete((made, failure) -> {
+            if (made == null) {
+                shard.suspect(to, "no connection for a blocking command");
+                retry(call);
+            } else if (adopt(made)) {
+                send(call, made);
+            } else {
+                retry(call);
+            }
+        });
+    }
+
+    private void retry(Call call) {
+        call.takeBack();
+        shard.scheduler.later(RETRY, () -> submit(call));
+    }
+
+    /** False if it comes too late, since the lane is closed. */
+    private boolean adopt(NodeLink made) {
+        synchronized (this) {
+            if (!closed) {
+                all.add(made);
+                return true;
+            }
+        }
+        made.close();
+        return false;
+    }
+
+    /** Another process has become the primary: what waits on the former one would wait for pushes that never come. */
+    public void movedTo(String runId) {
+        List<NodeLink> left;
+        synchronized (this) {
+            left = all.stream()
+                    .filter(link -> !link.identity.runId().equals(runId))
+                    .toList();
+            idle.removeAll(left);
+        }
+        left.forEach(NodeLink::close);
+    }
+
+    /** Closes the connections whose calls have ended, so that these take nothing more. */
+    public synchronized void dropEnded() {
+        all.forEach(link -> link.run(() -> dropIfEnded(link)));
+    }
+
+    private void dropIfEnded(NodeLink link) {
+        if (link.hasOnlyEndedCalls()) {
+            primary.fence(link.identity);
+            link.close();
+        }
+    }
+
+    private void send(Call call, NodeLink link) {
+        if (call.isDone()) {
+            release(link);
+        } else if (!link.send(call)) {
+            submit(call);
+        }
+    }
+
+    private synchronized @Nullable NodeLink takeIdle(NodeAddress to) {
+        while (!idle.isEmpty()) {
+            NodeLink link = idle.pop();
+            if (!link.isDead() && link.address.equals(to)) {
+                return link;
+            }
+            link.close();
+        }
+        return null;
+    }
+
+    private void release(NodeLink link) {
+        synchronized (this) {
+            if (!closed && idle.size() < MOST_IDLE) {
+                idle.push(link);
+                return;
+            }
+        }
+        link.close();
+    }
+
+    /**
+     * Closes the connections. If only the shard is no more, what still waits is left to be answered: its server says that
+     * the slot is elsewhere now, or that it is a replica, and then the call goes there.
+     */
+    public void close(boolean dissolved) {
+        List<NodeLink> left;
+        synchronized (this) {
+            closed = true;
+            left = List.copyOf(dissolved ? idle : all);
+            idle.clear();
+        }
+        left.forEach(NodeLink::close);
+    }
+
+    /** One call at a time. */
+    private final class Turns implements NodeLink.Traffic {
+
+        @Override
+        public void compose(List<Attempt> batch, NodeLink link, long now) {
+            if (batch.isEmpty()) {
+                release(link); // the call has ended before it was written
+            }
+        }
+
+        @Override
+        public void replied(Attempt attempt, Call call, NodeLink link) {
+            release(link);
+            String error = attempt.error();
+            if (Redirect.isOfNoPrimary(error) || (error != null && error.startsWith("UNBLOCKED"))) {
+                shard.suspect(link.address, String.valueOf(error));
+                retry(call);
+                return;
+            }
+            Redirect redirect = shard.redirect(error, link.address);
+            if (redirect != null) {
+                call.takeBack();
+                router.redirected(call, redirect);
+                return;
+            }
+            Mark mark = primary.nowOn(link.identity.runId());
+            if (mark == null) {
+                call.floor(shard.history).lose(); // it came from a node that is not the primary any more
+            }
+            attempt.mark = mark;
+            if (call.isDurable()) {
+                primary.demand();
+            }
+            router.answer(attempt, call);
+        }
+
+        @Override
+        public void silent(NodeLink link, long forNanos) {
+            // It is meant to wait. But once its caller has been told that time is up, nobody wants what it would still
+            // take.
+            dropIfEnded(link);
+        }
+
+        @Override
+        public void answering(NodeLink link) {}
+
+        @Override
+        public void lost(NodeLink link, List<Attempt> open) {
+            synchronized (BlockingLane.this) {
+                all.remove(link);
+                idle.remove(link);
+            }
+            RecoveredCalls recovered = RecoveredCalls.of(open);
+            if (recovered.fence()) {
+                primary.fence(link.identity);
+            }
+            recovered.unknown().forEach(call -> call.giveUp("before its connection was lost", ""));
+            recovered.again().forEach(BlockingLane.this::retry);
+        }
+    }
+}

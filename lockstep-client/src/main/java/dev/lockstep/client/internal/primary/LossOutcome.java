@@ -1,0 +1,57 @@
+package dev.lockstep.client.internal.primary;
+
+import dev.lockstep.client.internal.call.Call;
+import dev.lockstep.client.internal.link.Attempt;
+
+/**
+ * What becomes of an unanswered call when its connection to the primary is lost: a pure function.
+ *
+ * <p>A written command may still wait in the socket of a frozen server. So the lane <em>fences</em> the connection after an unanswered
+ * write: it kills the connection on that server before it sends anything newer there.
+ */
+enum LossOutcome {
+    /** The call goes to the head of the held calls. No server has executed it, or it is a read. */
+    SEND_AGAIN,
+    /** The same, with a fence. If the call then times out, its outcome is unknown. */
+    FENCE_AND_REPEAT,
+    /** The call fails with an {@code OutcomeUnknownException}, since it may have run and must not run twice. */
+    FENCE_AND_FAIL,
+    /** The call has ended already, but its write may still run. */
+    FENCE_ONLY,
+    /** The call has ended already, and can change nothing. */
+    FORGET;
+
+    /** What a second execution of the command would do. */
+    enum Kind {
+        READ,
+        /** Leaves the same data and gives the same reply, as a plain {@code SET} does. */
+        REPEATABLE_WRITE,
+        /** Such as {@code INCR}. */
+        OTHER_WRITE
+    }
+
+    /**
+     * @param written whether any byte of the command may have reached the server
+     * @param ended whether the call has timed out or was cancelled
+     */
+    static LossOutcome of(Kind kind, boolean written, boolean ended) {
+        if (!written || kind == Kind.READ) {
+            return ended ? FORGET : SEND_AGAIN;
+        }
+        if (ended) {
+            return FENCE_ONLY;
+        }
+        return kind == Kind.REPEATABLE_WRITE ? FENCE_AND_REPEAT : FENCE_AND_FAIL;
+    }
+
+    static LossOutcome of(Attempt attempt, Call call) {
+        Kind kind = call.traits.isRead()
+                ? Kind.READ
+                : call.traits.isRepeatable(call.request) ? Kind.REPEATABLE_WRITE : Kind.OTHER_WRITE;
+        return of(kind, attempt.mayHaveBeenSent(), call.isDone());
+    }
+
+    boolean fences() {
+        return this != SEND_AGAIN && this != FORGET;
+    }
+}

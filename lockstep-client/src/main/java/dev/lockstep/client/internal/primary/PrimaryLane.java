@@ -1,0 +1,545 @@
+package dev.lockstep.client.internal.primary;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.lockstep.client.Failover;
+import dev.lockstep.client.NotSentException;
+import dev.lockstep.client.internal.call.Call;
+import dev.lockstep.client.internal.call.HeldBounds;
+import dev.lockstep.client.internal.call.HeldCalls;
+import dev.lockstep.client.internal.history.Mark;
+import dev.lockstep.client.internal.link.Attempt;
+import dev.lockstep.client.internal.link.CallRouter;
+import dev.lockstep.client.internal.link.Fence;
+import dev.lockstep.client.internal.link.LinkIdentity;
+import dev.lockstep.client.internal.link.NodeLink;
+import dev.lockstep.client.internal.link.ShardContext;
+import dev.lockstep.client.internal.primary.LaneDecision.Action;
+import dev.lockstep.client.internal.primary.LaneDecision.Event;
+import dev.lockstep.client.internal.primary.LaneDecision.State;
+import dev.lockstep.client.internal.runtime.Backoff;
+import dev.lockstep.client.internal.runtime.Limits;
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.Role;
+import dev.lockstep.topology.internal.Causes;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BiConsumer;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The lane to a shard's primary: one shared link, and the calls that are held while there is none. Thread-safe.
+ *
+ * <p>The lane sends calls in the order they came, also after it has held or repeated them. {@link LaneDecision} decides what the lane
+ * does next, and {@link LossOutcome} decides what becomes of the calls on a lost link.
+ */
+public final class PrimaryLane {
+
+    private static final Logger log = LoggerFactory.getLogger(PrimaryLane.class);
+
+    /**
+     * How long a former primary may take to answer. In a switchover it holds writes back, and is about to refuse them. Without that
+     * refusal their outcome would be unknown. A dead primary has been silent for longer than this when its successor takes over.
+     */
+    private static final long GRACE = TimeUnit.MILLISECONDS.toNanos(500);
+
+    private static final Backoff RETRY = new Backoff(2, 100, TimeUnit.MILLISECONDS);
+
+    /** The shard that the lane belongs to. */
+    public interface Owner extends CallRouter {
+        /** Takes a report of the primary. See {@code ShardHistory.follow}. */
+        void follow(@Nullable ReplicationInfo previous, ReplicationInfo info);
+
+        /** Takes a new link before any call does. The mark covers everything that its server has executed. */
+        void movedTo(NodeLink link, Mark afterwards);
+
+        /** Sends the deletions that must come before the held calls. Runs under the lane's lock. */
+        void repairOn(NodeLink link);
+
+        /** Whether the node belongs to this shard. */
+        boolean has(NodeAddress node);
+    }
+
+    private final ShardContext shard;
+    private final Owner owner;
+    private final Fence fence = new Fence();
+    private final HeldCalls held;
+
+    // Written under the lock. Callers read "open" without it, which is the link in the state OPEN and null otherwise.
+    private volatile @Nullable NodeLink open;
+    private volatile @Nullable NodeLink link;
+    private volatile @Nullable PrimaryTraffic traffic;
+    private volatile State state = State.ABSENT;
+    private volatile @Nullable NodeAddress target;
+    private volatile String problem = "";
+
+    @GuardedBy("this")
+    private final LastPrimary last = new LastPrimary();
+
+    /** Calls that the present link's server has refused. They go before the link's other calls when the link ends. */
+    @GuardedBy("this")
+    private final List<Call> refused = new ArrayList<>();
+
+    @GuardedBy("this")
+    private int openings;
+
+    @GuardedBy("this")
+    private int failures;
+
+    @GuardedBy("this")
+    private int evacuations;
+
+    /** Whether the lane was closed because its shard has left the deployment, so that other shards get its calls. */
+    @GuardedBy("this")
+    private boolean dissolved;
+
+    @GuardedBy("this")
+    private long holdingSince;
+
+    public PrimaryLane(ShardContext shard, Owner owner, Limits limits) {
+        this.shard = shard;
+        this.owner = owner;
+        this.held = new HeldCalls(new HeldBounds(limits));
+        this.holdingSince = shard.scheduler.now();
+    }
+
+    /** Changes the state as {@link LaneDecision} says, and carries out its action. Nothing else sets the state. */
+    @GuardedBy("this")
+    private Action on(Event event) {
+        LaneDecision decision = LaneDecision.of(state, event);
+        if (state == State.OPEN && decision.next() != State.OPEN) {
+            open = null;
+            holdingSince = shard.scheduler.now();
+        }
+        state = decision.next();
+        switch (decision.action()) {
+            case CONNECT -> connect(Objects.requireNonNull(target));
+            case RETRY_LATER -> shard.scheduler.later(RETRY.nanos(failures++), this::retry);
+            case RELEASE -> release(link());
+            case SUSPECT -> shard.suspect(link().address, "no answer within the socket timeout");
+            case RETIRE -> {
+                Objects.requireNonNull(traffic).askLastPosition(link());
+                link().retire(GRACE, shard.answersProbes(link().address));
+            }
+            case DROP -> {
+                log.info("{} has not answered for seconds; closing this connection", link);
+                link().retire();
+            }
+            case PREPARE, NOTHING -> {} // opened() prepares the link, since listeners must not run under the lock
+        }
+        return decision.action();
+    }
+
+    /** Ignores the events of a link that the lane does not use. */
+    private synchronized void on(Event event, NodeLink from) {
+        if (from == link) {
+            on(event);
+        }
+    }
+
+    private NodeLink link() {
+        return Objects.requireNonNull(link);
+    }
+
+    /** Sends the call, or holds it until there is a primary. */
+    public void submit(Call call) {
+        NodeLink now = open;
+        if (now == null || !sendOn(now, call)) {
+            hold(call);
+        }
+    }
+
+    /** Sends the calls of one caller, together if possible. None of them may continue a scan. */
+    public void submitAll(List<Call> calls) {
+        NodeLink now = open;
+        if (now == null || !now.sendAll(calls)) {
+            calls.forEach(this::submit);
+        }
+    }
+
+    /** False if the link is lost. */
+    private boolean sendOn(NodeLink to, Call call) {
+        String begunOn = call.boundTo;
+        if (begunOn != null && !begunOn.equals(to.identity.runId())) {
+            refuse(
+                    call,
+                    "its cursor belongs to a former primary and is not valid on the present one, " + to.address
+                            + ". Begin the iteration again");
+            return true;
+        }
+        return to.send(call);
+    }
+
+    private synchronized void hold(Call call) {
+        NodeLink now = open;
+        if (now != null && sendOn(now, call)) {
+            return; // the lane has opened meanwhile
+        }
+        String safe = ". Nothing was executed: it is safe to call it again";
+        if (dissolved) {
+            owner.passOn(call);
+        } else if (state == State.CLOSED) {
+            refuse(call, "this Lockstep is closed" + safe);
+        } else {
+            String full = held.add(call);
+            if (full == null) {
+                shard.counters.held.increment();
+            } else {
+                refuse(call, "there is no primary, and " + full + safe);
+            }
+        }
+    }
+
+    /** Fails the call on the timer thread, since the application's callbacks must not run under a lock. */
+    private void refuse(Call call, String why) {
+        shard.scheduler.later(0, () -> call.fail(new NotSentException(call.name() + " was not sent: " + why)));
+    }
+
+    /** Why calls are held, for the message of an exception. */
+    public String trouble() {
+        String name = "shard " + shard.name();
+        NodeAddress primary = target;
+        return switch (state) {
+            case OPEN -> "the primary of " + name + " (" + primary + ") was busy";
+            case SILENT -> "the primary of " + name + " (" + primary + ") did not answer";
+            default ->
+                primary == null
+                        ? name + " had no primary" + shard.problem()
+                        : "no connection to a primary of " + name + " could be made (last known: " + primary + problem
+                                + ")";
+        };
+    }
+
+    /** A mark that covers everything that this process has executed, on any connection; null if another process is the primary. */
+    @Nullable
+    public synchronized Mark nowOn(String runId) {
+        if (link != null) {
+            return link().identity.runId().equals(runId) ? now() : null;
+        }
+        return last.was(runId) ? last.executed(betweenLinks()) : null;
+    }
+
+    /** A mark that covers everything that the primary has executed. Without a link, it covers what the next primary begins with. */
+    public synchronized Mark now() {
+        PrimaryTraffic of = traffic;
+        return of != null ? of.now(link()) : last.awaitNext(betweenLinks());
+    }
+
+    /** A mark after every mark of the last link, and before every mark of the next. */
+    @GuardedBy("this")
+    private Mark betweenLinks() {
+        return new Mark(state == State.CONNECTING ? openings - 1 : openings, Long.MAX_VALUE);
+    }
+
+    /** Counts the groups of slots that wait to leave the shard. While any waits, the lane does not keep a silent link for long. */
+    public synchronized void evacuating(int more) {
+        evacuations += more;
+    }
+
+    /** Takes these held calls out, in order. Null while there is a link, from which earlier calls may still come back. */
+    public synchronized @Nullable List<Call> takeHeld(Predicate<Call> which) {
+        return link == null ? held.remove(which) : null;
+    }
+
+    /** The link, if it answers or redirects each call in turn; null if there is none, or if the lane keeps calls back. */
+    @Nullable
+    public synchronized NodeLink steady() {
+        return refused.isEmpty() ? open : null;
+    }
+
+    /** Makes the link ask for the position with every batch, for a while. */
+    public void demand() {
+        withOpenLink(PrimaryTraffic::demand);
+    }
+
+    /** Makes the link ask for the position now. */
+    public void sample() {
+        withOpenLink(PrimaryTraffic::sample);
+    }
+
+    private void withOpenLink(BiConsumer<PrimaryTraffic, NodeLink> what) {
+        NodeLink to = open;
+        PrimaryTraffic of = traffic;
+        if (to != null && of != null) {
+            what.accept(of, to);
+        }
+    }
+
+    /** The primary's address while the lane is open; null otherwise. */
+    @Nullable
+    public NodeAddress address() {
+        NodeLink to = open;
+        return to == null ? null : to.address;
+    }
+
+    /** The primary that the topology named last; null before the first. */
+    @Nullable
+    public NodeAddress target() {
+        return target;
+    }
+
+    public synchronized void primaryIs(Node node) {
+        boolean restarted =
+                link != null && node.runId() != null && !link().identity.runId().equals(node.runId());
+        boolean other = restarted || !node.address().equals(target);
+        target = node.address();
+        failures = 0;
+        on(other ? Event.OTHER_PRIMARY : Event.SAME_PRIMARY);
+    }
+
+    /** The server has refused the call because it is no primary, or has answered a read as a replica. */
+    void takeBack(Call call, @Nullable String error, NodeLink from) {
+        synchronized (this) {
+            call.takeBack();
+            refused.add(call);
+            on(Event.DEMOTED, from);
+        }
+        shard.counters.retried.increment();
+        shard.suspect(from.address, error == null ? "it says that it is a replica" : error);
+    }
+
+    /** The link's server has answered an {@code INFO replication}. */
+    void reported(NodeLink from, ReplicationInfo info, long askedAt) {
+        shard.heard(from.address, info, Role.PRIMARY);
+        ReplicationInfo previous;
+        synchronized (this) {
+            if (from != link) {
+                return;
+            }
+            if (info.role() != Role.PRIMARY) {
+                if (on(Event.DEMOTED) == Action.RETIRE) {
+                    log.info("{} of shard {} is no longer a primary", from.address, shard.name());
+                }
+                return;
+            }
+            previous = last.reported(info);
+        }
+        owner.follow(previous, info);
+        shard.history.samples().add(askedAt, info.position());
+    }
+
+    synchronized void silent(NodeLink from, long forNanos) {
+        boolean tooLong =
+                forNanos > ShardContext.HALF_OPEN_AFTER && (evacuations > 0 || shard.answersProbes(from.address));
+        on(tooLong ? Event.LONG_SILENCE : Event.SILENCE, from);
+    }
+
+    void answering(NodeLink from) {
+        on(Event.REPLY, from);
+    }
+
+    /** Fences another connection to the primary, which has ended with an unanswered write. */
+    public synchronized void fence(LinkIdentity other) {
+        fence.unanswered(other);
+        NodeLink to = open;
+        if (to != null) {
+            fence.close(to);
+        }
+    }
+
+    @GuardedBy("this")
+    private void release(NodeLink to) {
+        fence.close(to);
+        owner.repairOn(to);
+        held.drain(call -> sendOn(to, call));
+        open = to;
+    }
+
+    void lost(NodeLink from, PrimaryTraffic of, List<Attempt> attempts) {
+        RecoveredCalls recovered = RecoveredCalls.of(attempts);
+        List<Call> again;
+        synchronized (this) {
+            if (recovered.fence()) {
+                fence.unanswered(from.identity);
+            }
+            again = new ArrayList<>(refused);
+            refused.clear();
+            again.addAll(recovered.again());
+            again.forEach(Call::takeBack);
+            shard.counters.retried.add(again.size());
+            if (state != State.CLOSED) {
+                held.addFirst(again);
+                again = List.of();
+            }
+            if (from == link) {
+                last.linkEnded(of);
+                link = null;
+                traffic = null;
+                failures = 0;
+                on(Event.LINK_LOST);
+            }
+        }
+        recovered.unknown().forEach(call -> call.giveUp("before the connection to its primary was lost", ""));
+        letGo(again);
+        shard.suspect(from.address, "connection lost");
+    }
+
+    private synchronized void retry() {
+        on(Event.RETRY_DUE);
+    }
+
+    @GuardedBy("this")
+    private void connect(NodeAddress to) {
+        int number = ++openings;
+        PrimaryTraffic next = new PrimaryTraffic(this, shard, owner, number);
+        shard.opener
+                .open(to, next)
+                .thenCompose(this::fenced)
+                .thenCompose(this::afterLastPosition)
+                .whenComplete((made, failure) -> opened(number, to, next, made, failure));
+    }
+
+    /** Waits until none of this client's unanswered writes can reach the process any more. */
+    private CompletableFuture<NodeLink> fenced(NodeLink made) {
+        if (made.greeting.role() != Role.PRIMARY) {
+            return CompletableFuture.completedFuture(made);
+        }
+        return fence.close(made)
+                .thenApply(allDead -> {
+                    if (!allDead) {
+                        failRepeatedWrites();
+                    }
+                    return made;
+                })
+                .whenComplete((same, failure) -> {
+                    if (failure != null) {
+                        made.close();
+                    }
+                });
+    }
+
+    private void failRepeatedWrites() {
+        List<Call> unsafe;
+        synchronized (this) {
+            unsafe = held.remove(call -> call.maybeApplied);
+        }
+        String when =
+                "before its connection was lost; the server does not allow CLIENT KILL, which would make repeating it safe";
+        unsafe.forEach(call -> call.giveUp(when, ""));
+    }
+
+    /**
+     * Asks the former primary for its last position on a new connection, if the old link ended before that was known. Sentinel closes
+     * all connections of a primary that it demotes. Without the position, the last writes would count as lost.
+     */
+    private CompletableFuture<NodeLink> afterLastPosition(NodeLink made) {
+        NodeAddress old;
+        synchronized (this) {
+            old = last.withUnknownEnd();
+        }
+        if (old == null || old.equals(made.address) || !shard.answersProbes(old)) {
+            return CompletableFuture.completedFuture(made);
+        }
+        CompletableFuture<NodeLink> done = new CompletableFuture<>();
+        shard.opener.connect(old).whenComplete((asked, failure) -> {
+            if (asked != null) {
+                asked.connection().drop();
+                synchronized (this) {
+                    if (!done.isDone()) {
+                        last.askedAgain(asked);
+                    }
+                }
+            }
+            done.complete(made);
+        });
+        shard.scheduler.later(GRACE, () -> done.complete(made));
+        return done;
+    }
+
+    private void opened(
+            int number, NodeAddress to, PrimaryTraffic next, @Nullable NodeLink made, @Nullable Throwable failure) {
+        Action action = Action.NOTHING;
+        synchronized (this) {
+            if (number == openings) { // otherwise the topology has named another primary meanwhile
+                boolean usable = made != null && made.greeting.role() == Role.PRIMARY && !made.isDead();
+                action = on(usable ? Event.CONNECTED : Event.CONNECT_FAILED);
+            }
+            if (action == Action.PREPARE) {
+                link = made;
+                traffic = next;
+            }
+        }
+        if (made != null && action == Action.PREPARE) {
+            try {
+                prepare(made, next);
+                return;
+            } catch (Throwable e) { // a bug, but it must not leave the lane without a primary for ever
+                log.error("The connection to the new primary {} could not be taken into use", made, e);
+            }
+        }
+        if (made != null) {
+            made.close();
+        }
+        if (action == Action.RETRY_LATER) {
+            problem = ": " + (failure == null ? "it says that it is a replica" : Causes.rootText(failure));
+            log.debug("No connection to a primary at {}{}", to, problem);
+            shard.suspect(to, "no primary there");
+        }
+    }
+
+    /** Lets the sessions learn what was lost, before the new link answers any call. */
+    private void prepare(NodeLink made, PrimaryTraffic next) {
+        LastPrimary.Change change;
+        Duration outage;
+        synchronized (this) {
+            change = last.changeTo(made);
+            outage = Duration.ofNanos(shard.scheduler.now() - holdingSince);
+            problem = "";
+        }
+        Mark afterwards = next.now(made);
+        change.settleMarks(made.greeting, afterwards);
+        shard.heard(made.address, made.greeting, null);
+        owner.follow(change.previous(), made.greeting);
+        owner.movedTo(made, afterwards);
+        if (change.from() != null) {
+            shard.events.failedOver(new Failover(shard.name(), change.from(), made.address, outage));
+        }
+        shard.opener.checkSettings(made);
+        next.sample(made);
+        on(Event.PREPARED, made);
+    }
+
+    public boolean isClosed() {
+        return state == State.CLOSED;
+    }
+
+    /** @param dissolving whether only the shard ends. Its link may then still answer, and other shards get the held calls */
+    public void close(boolean dissolving) {
+        List<Call> left;
+        NodeLink old;
+        synchronized (this) {
+            on(Event.CLOSE);
+            dissolved = dissolving;
+            left = held.removeAll();
+            old = link;
+        }
+        letGo(left);
+        if (old != null && dissolving) {
+            old.retire();
+        } else if (old != null) {
+            old.close();
+        }
+    }
+
+    /** Disposes of calls that the closed lane cannot hold. */
+    private void letGo(List<Call> calls) {
+        boolean passOn;
+        synchronized (this) {
+            passOn = dissolved;
+        }
+        calls.forEach(passOn ? owner::passOn : call -> call.giveUp("before Lockstep was closed", "it was held"));
+    }
+
+    /** Forgets held calls that have ended, so that they no longer count against the limits. */
+    public synchronized void sweep() {
+        held.removeDone();
+    }
+}

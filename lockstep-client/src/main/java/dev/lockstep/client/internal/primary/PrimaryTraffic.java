@@ -1,0 +1,278 @@
+package dev.lockstep.client.internal.primary;
+
+import dev.lockstep.client.internal.call.Call;
+import dev.lockstep.client.internal.call.Witnessed;
+import dev.lockstep.client.internal.command.OwnCommand;
+import dev.lockstep.client.internal.command.Redirect;
+import dev.lockstep.client.internal.history.Mark;
+import dev.lockstep.client.internal.link.Attempt;
+import dev.lockstep.client.internal.link.NodeLink;
+import dev.lockstep.client.internal.link.ShardContext;
+import dev.lockstep.topology.Position;
+import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.Role;
+import io.lettuce.core.protocol.CommandType;
+import java.util.ArrayDeque;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * The traffic on one link to a primary. It learns the position of the replies by appending an {@code INFO replication} to batches.
+ *
+ * <p>Confined to the link's event loop, except for the methods that ask for positions and for {@link #settleAll}.
+ */
+final class PrimaryTraffic implements NodeLink.Traffic, Attempt.Own {
+    /* One INFO costs the server as much as ten GETs, so not every batch gets one. A batch gets an INFO:
+     *
+     *   - after 1 ms and 32 commands, so that a crash hides at most a millisecond of a busy session;
+     *   - after 4 ms, however few the commands;
+     *   - always while sessions read from replicas, since they need the positions at once.
+     *
+     * If no further batch comes, the INFO follows alone within 5 ms. A timer of 1 ms would cost a single caller a tenth of its speed. */
+
+    private static final Logger log = LoggerFactory.getLogger(PrimaryTraffic.class);
+    private static final long BUSY_INTERVAL = TimeUnit.MILLISECONDS.toNanos(1);
+    private static final int BUSY_COMMANDS = 32;
+    private static final long QUIET_INTERVAL = TimeUnit.MILLISECONDS.toNanos(4);
+    private static final long FOLLOWS_WITHIN = TimeUnit.MILLISECONDS.toNanos(5);
+    private static final long EAGER = TimeUnit.MILLISECONDS.toNanos(100);
+
+    private final PrimaryLane lane;
+    private final ShardContext shard;
+    private final PrimaryLane.Owner owner;
+    private final HistoryCheck histories;
+
+    /** The marks whose INFO is on its way. */
+    private final ArrayDeque<Mark> asked = new ArrayDeque<>();
+
+    private volatile Mark current;
+    private volatile long eagerUntil;
+    private volatile boolean touched;
+    private volatile boolean forced;
+    private boolean timerSet;
+    private long lastInfoAt;
+    private int sinceInfo;
+    private boolean refusalLogged;
+    private boolean demoted;
+
+    /** The server's last position as a primary. */
+    private @Nullable Position lastPosition;
+
+    /**
+     * Must be created before its connection.
+     *
+     * @param epoch greater than that of every earlier link of the lane
+     */
+    PrimaryTraffic(PrimaryLane lane, ShardContext shard, PrimaryLane.Owner owner, long epoch) {
+        this.lane = lane;
+        this.shard = shard;
+        this.owner = owner;
+        this.current = new Mark(epoch, 0);
+        this.eagerUntil = shard.scheduler.now();
+        this.lastInfoAt = eagerUntil - FOLLOWS_WITHIN;
+        this.histories = new HistoryCheck(lastInfoAt);
+    }
+
+    /** A mark that covers all that this primary has executed until now, on any connection. */
+    Mark now(NodeLink link) {
+        Mark mark = current;
+        touched = true;
+        link.wake();
+        return mark;
+    }
+
+    /** Asks for the position with every batch, for a while. */
+    void demand(NodeLink link) {
+        eagerUntil = shard.scheduler.now() + EAGER;
+        link.wake();
+    }
+
+    /** Asks for the position now, even if nothing was sent since the last INFO. */
+    void sample(NodeLink link) {
+        forced = true;
+        link.wake();
+    }
+
+    /** Asks for the position now if anything was sent since the last INFO, because the link will carry no further call. */
+    void askLastPosition(NodeLink link) {
+        if (touched) {
+            sample(link);
+        }
+    }
+
+    /** Whether the server may have executed commands on this link whose position it has not reported. */
+    boolean hasOpenMarks() {
+        return touched || !asked.isEmpty();
+    }
+
+    /** Settles the open marks of the lost link, with a position that covers them if one is known. */
+    void settleAll(@Nullable Position position) {
+        long now = shard.scheduler.now();
+        for (Mark mark = asked.poll(); mark != null; mark = asked.poll()) {
+            mark.settle(position, now);
+        }
+        current.settle(position, now);
+    }
+
+    @Override
+    public void compose(List<Attempt> batch, NodeLink link, long now) {
+        Mark mark = current;
+        histories.begin(link.greeting);
+        for (int i = 0; i < batch.size(); i++) {
+            Attempt attempt = batch.get(i);
+            attempt.mark = mark;
+            Call call = attempt.call;
+            if (call == null) {
+                continue;
+            }
+            forced |= call.isDurable()
+                    || (call.command instanceof Witnessed<?, ?, ?> command && histories.needsReport(command, now));
+            if (call.asking) {
+                batch.add(i++, new Attempt(OwnCommand.text(CommandType.ASKING), link, Attempt.NOBODY));
+            }
+        }
+        if (!batch.isEmpty()) {
+            touched = true;
+            sinceInfo += batch.size();
+        }
+        if (!touched && !forced) {
+            return;
+        }
+        if (forced || isDue(now - lastInfoAt) || now - eagerUntil < 0) {
+            lastInfoAt = now;
+            sinceInfo = 0;
+            forced = false;
+            touched = false;
+            current = mark.next();
+            asked.add(mark);
+            batch.add(Attempt.info(link, this));
+        } else if (!timerSet) {
+            timerSet = true;
+            link.runIn(lastInfoAt + FOLLOWS_WITHIN - now, () -> {
+                timerSet = false;
+                link.wake();
+            });
+        }
+    }
+
+    private boolean isDue(long sinceLast) {
+        return sinceLast >= QUIET_INTERVAL || (sinceLast >= BUSY_INTERVAL && sinceInfo >= BUSY_COMMANDS);
+    }
+
+    @Override
+    public void replied(Attempt attempt, Call call, NodeLink link) {
+        String error = attempt.error();
+        Redirect redirect = shard.redirect(error, link.address);
+        boolean deposed = redirect != null
+                && redirect.kind() == Redirect.Kind.MOVED
+                && redirect.node() != null
+                && owner.has(redirect.node());
+        demoted |= deposed || Redirect.isOfNoPrimary(error);
+        // A demoted node answers reads as a replica. Such a reply may be old, and would overtake the refused writes.
+        // A write without an error was executed all the same.
+        if (demoted && (error != null || call.traits.isRead())) {
+            lane.takeBack(call, error, link);
+        } else if (redirect != null) {
+            redirected(call, redirect, attempt);
+        } else if (!(call.command instanceof Witnessed<?, ?, ?> command)
+                || histories.answered(command, attempt, shard.scheduler.now())) {
+            owner.answer(attempt, call);
+        } else if (asked.isEmpty()) {
+            sample(link);
+        }
+    }
+
+    private void answer(List<Attempt> witnessed) {
+        witnessed.forEach(attempt -> owner.answer(attempt, Objects.requireNonNull(attempt.call)));
+    }
+
+    private void redirected(Call call, Redirect redirect, Attempt attempt) {
+        if (call.command instanceof Witnessed<?, ?, ?> command && redirect.isUnderWay()) {
+            command.slotMoves();
+            attempt.deliver();
+            return;
+        }
+        call.takeBack();
+        Mark mark = attempt.mark;
+        if (redirect.kind() == Redirect.Kind.ASK && mark != null) {
+            // The key has left this shard. A replica that still has it must not answer the session.
+            call.floor(shard.history).raise(call.bucket, mark);
+        }
+        owner.redirected(call, redirect);
+    }
+
+    /** The reply to an INFO has arrived. */
+    @Override
+    public void answered(Attempt attempt) {
+        Mark mark = asked.poll();
+        Position position = null;
+        List<Attempt> witnessed = List.of();
+        try {
+            ReplicationInfo info = attempt.replicationInfo();
+            witnessed = histories.reported(info, attempt.sentAt);
+            if (info == null) {
+                logRefusal(attempt);
+            } else {
+                demoted |= info.role() != Role.PRIMARY;
+                position = demoted ? end(lastPosition, info) : info.position();
+                lastPosition = demoted ? lastPosition : position;
+                lane.reported(attempt.link, info, attempt.sentAt);
+            }
+        } finally {
+            if (mark != null) {
+                mark.settle(position, shard.scheduler.now());
+            }
+            answer(witnessed);
+        }
+    }
+
+    /**
+     * Where a demoted node ended as a primary; null if its report does not show that.
+     *
+     * <p>Until the node follows another primary, it reports that position itself. After a partial resynchronisation, it reports its own
+     * history as the parent. After a full one, the position is gone.
+     *
+     * @param last the node's last position as a primary
+     */
+    static @Nullable Position end(@Nullable Position last, ReplicationInfo info) {
+        if (last == null || info.role() != Role.REPLICA) {
+            return null;
+        }
+        Position end = last.history().equals(info.parentHistory())
+                ? new Position(last.history(), info.parentCut())
+                : info.position();
+        return end.history().equals(last.history()) && end.offset() > 0 && end.offset() >= last.offset() ? end : null;
+    }
+
+    private void logRefusal(Attempt attempt) {
+        if (!refusalLogged) {
+            refusalLogged = true;
+            log.warn(
+                    "{} does not report its replication offset ({}): reads go to the primary, and"
+                            + " rollbacks are reported at every failover. Grant the user +info",
+                    attempt.link,
+                    attempt.error());
+        }
+    }
+
+    @Override
+    public void silent(NodeLink link, long forNanos) {
+        lane.silent(link, forNanos);
+    }
+
+    @Override
+    public void answering(NodeLink link) {
+        lane.answering(link);
+    }
+
+    /** The lane settles the open marks when it has its next link. */
+    @Override
+    public void lost(NodeLink link, List<Attempt> open) {
+        answer(histories.lost());
+        lane.lost(link, this, open);
+    }
+}

@@ -1,0 +1,273 @@
+package dev.lockstep.client.internal.replica;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.lockstep.client.ReplicaEvent;
+import dev.lockstep.client.internal.call.Call;
+import dev.lockstep.client.internal.history.Lineage;
+import dev.lockstep.client.internal.link.NodeLink;
+import dev.lockstep.client.internal.link.ShardContext;
+import dev.lockstep.client.internal.runtime.Backoff;
+import dev.lockstep.client.internal.runtime.Durations;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Position;
+import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.Role;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The way to one replica, for reads. Thread-safe. */
+final class ReplicaLane {
+
+    private static final Logger log = LoggerFactory.getLogger(ReplicaLane.class);
+    private static final Backoff RETRY = new Backoff(10, 500, TimeUnit.MILLISECONDS);
+    private static final int EAGER_QUESTIONS = 3;
+    private static final Backoff QUESTIONS = new Backoff(100, 10_000, TimeUnit.MICROSECONDS);
+    private static final long PROBE_INTERVAL = TimeUnit.MILLISECONDS.toNanos(10);
+
+    final NodeAddress address;
+
+    private final ShardContext shard;
+    private final Replicas replicas;
+    private volatile @Nullable NodeLink usable;
+    private volatile @Nullable ReplicaTraffic tenure;
+    private volatile boolean behind;
+    private volatile @Nullable Position stuckAt;
+    private volatile long probedAt;
+    private final AtomicBoolean pursued = new AtomicBoolean();
+    private volatile @Nullable Position lastPosition;
+    private volatile int inVain;
+
+    @GuardedBy("this")
+    private @Nullable NodeLink link;
+
+    @GuardedBy("this")
+    private boolean opening;
+
+    @GuardedBy("this")
+    private boolean wanted = true;
+
+    @GuardedBy("this")
+    private int failures;
+
+    ReplicaLane(NodeAddress address, ShardContext shard, Replicas replicas) {
+        this.address = address;
+        this.shard = shard;
+        this.replicas = replicas;
+        this.probedAt = shard.scheduler.now();
+    }
+
+    boolean isUsable() {
+        return usable != null;
+    }
+
+    /** Whether it is known to have applied what a read requires (null: anything of our lineage will do). */
+    boolean isFresh(@Nullable Position required, Lineage lineage) {
+        ReplicationInfo known = known();
+        return known != null && lineage.satisfies(known.position(), required);
+    }
+
+    /** Whether asking it, or waiting for it, makes sense although it is not known to be fresh. If not, it is probed. */
+    boolean mayCatchUp(Lineage lineage) {
+        ReplicationInfo known = known();
+        if (known == null) {
+            return false;
+        }
+        if (known.linkUp()
+                && lineage.survives(known.position())
+                && !known.position().equals(stuckAt)) {
+            return true;
+        }
+        probe();
+        return false;
+    }
+
+    /** Whether its last answer was too old. */
+    boolean wasBehind() {
+        return behind;
+    }
+
+    void answered(boolean fresh) {
+        behind = !fresh;
+    }
+
+    /** A read has waited for it in vain. */
+    void giveUp() {
+        ReplicationInfo known = known();
+        stuckAt = known == null ? null : known.position();
+    }
+
+    private @Nullable ReplicationInfo known() {
+        ReplicaTraffic of = tenure;
+        return usable == null || of == null ? null : of.known();
+    }
+
+    /** The offset up to which it is known to hold everything, if that is part of the lineage; else -1. */
+    long applied(Lineage lineage) {
+        ReplicationInfo known = known();
+        return known != null && lineage.survives(known.position())
+                ? known.position().offset()
+                : -1;
+    }
+
+    /** What keeps it from applying more, for people; empty if nothing is known. */
+    String trouble() {
+        ReplicationInfo known = known();
+        return known == null ? "it does not answer" : known.linkUp() ? "" : "its link to the primary is down";
+    }
+
+    /** Has it tell how far it is, so that the group commit hears of it: one question at a time, in its own time if in vain. */
+    void pursue() {
+        NodeLink to = usable;
+        ReplicaTraffic of = tenure;
+        if (to == null || of == null || !pursued.compareAndSet(false, true)) {
+            return;
+        }
+        int doublings = inVain - EAGER_QUESTIONS;
+        if (doublings < 0) {
+            of.probe(to);
+        } else {
+            shard.scheduler.later(QUESTIONS.nanos(doublings), () -> of.probe(to));
+        }
+    }
+
+    /** It was asked how far it is; null if it refused to say. */
+    void reported(@Nullable Position position) {
+        inVain = position == null || position.equals(lastPosition) ? inVain + 1 : 0;
+        lastPosition = position;
+        pursued.set(false);
+        replicas.owner.replicasChanged();
+    }
+
+    private void probe() {
+        NodeLink to = usable;
+        ReplicaTraffic of = tenure;
+        long now = shard.scheduler.now();
+        if (to != null && of != null && now - probedAt > PROBE_INTERVAL) {
+            probedAt = now; // two threads may both probe, which does no harm
+            of.probe(to);
+        }
+    }
+
+    /** Sends a read; false if the replica cannot be asked now. */
+    boolean send(Call call) {
+        NodeLink to = usable;
+        return to != null && to.send(call);
+    }
+
+    /** Makes the connection, unless it is there or in the making. */
+    synchronized void connect() {
+        if (!wanted || opening || link != null) {
+            return;
+        }
+        opening = true;
+        ReplicaTraffic next = new ReplicaTraffic(this, replicas, shard);
+        shard.opener.openForReads(address, next).whenComplete((made, failure) -> opened(next, made, failure));
+    }
+
+    private void opened(ReplicaTraffic next, @Nullable NodeLink made, @Nullable Throwable failure) {
+        boolean up;
+        synchronized (this) {
+            opening = false;
+            up = made != null && wanted && !made.isDead();
+            if (made != null && up) {
+                next.learn(made.greeting);
+                link = made;
+                tenure = next;
+                usable = made;
+                failures = 0;
+            } else if (wanted) {
+                shard.scheduler.later(RETRY.nanos(failures++), this::connect);
+            }
+        }
+        if (made != null && up) {
+            shard.heard(address, made.greeting, Role.REPLICA);
+            shard.opener.checkSettings(made);
+            up(made);
+        } else {
+            log.debug("No connection to replica {}: {}", address, String.valueOf(failure));
+            if (made != null) {
+                made.close();
+            }
+        }
+    }
+
+    /** It holds no data to read now: its data set is being loaded, or it refuses without its primary. */
+    void unusable(NodeLink from, String why) {
+        log.debug("Replica {} cannot be read from: {}", address, why);
+        from.close();
+    }
+
+    void silent(NodeLink from, long forNanos) {
+        if (takeOutOfUse(from)) {
+            shard.suspect(address, "no answer for " + Durations.text(forNanos));
+            report(from, false);
+        }
+        if (forNanos > ShardContext.HALF_OPEN_AFTER && shard.answersProbes(address)) {
+            from.close();
+        }
+    }
+
+    private synchronized boolean takeOutOfUse(NodeLink from) {
+        boolean was = usable == from;
+        if (was) {
+            usable = null;
+            pursued.set(false); // what was asked may never be answered
+        }
+        return was;
+    }
+
+    void answering(NodeLink from) {
+        boolean back;
+        synchronized (this) {
+            back = link == from && wanted && usable == null && !from.isDead();
+            if (back) {
+                usable = from;
+            }
+        }
+        if (back) {
+            up(from);
+        }
+    }
+
+    /** A former primary that does not follow the new one yet is no replica to read from; once it does, it reconnects. */
+    private void up(NodeLink from) {
+        replicas.owner.replicasChanged();
+        report(from, true);
+    }
+
+    private void report(NodeLink from, boolean up) {
+        if (from.greeting.role() == Role.REPLICA) {
+            shard.events.replicaChanged(new ReplicaEvent(shard.name(), address), up);
+        }
+    }
+
+    void lost(NodeLink from) {
+        boolean was = takeOutOfUse(from);
+        synchronized (this) {
+            if (link == from) {
+                link = null;
+                tenure = null;
+                connect();
+            }
+        }
+        if (was) {
+            shard.suspect(address, "connection lost");
+            report(from, false);
+        }
+    }
+
+    void close() {
+        NodeLink last;
+        synchronized (this) {
+            wanted = false;
+            last = link;
+            usable = null;
+        }
+        if (last != null) {
+            last.retire();
+        }
+    }
+}

@@ -1,0 +1,502 @@
+package dev.lockstep.client.internal.route;
+
+import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.lockstep.client.NoPrimaryException;
+import dev.lockstep.client.NotSentException;
+import dev.lockstep.client.OnUncovered;
+import dev.lockstep.client.internal.call.Call;
+import dev.lockstep.client.internal.call.CallDestination;
+import dev.lockstep.client.internal.call.HeldBounds;
+import dev.lockstep.client.internal.command.Redirect;
+import dev.lockstep.client.internal.link.LinkOpener;
+import dev.lockstep.client.internal.link.ShardContext;
+import dev.lockstep.client.internal.near.Trackers;
+import dev.lockstep.client.internal.runtime.Backoff;
+import dev.lockstep.client.internal.runtime.Environment;
+import dev.lockstep.client.internal.runtime.Limits;
+import dev.lockstep.client.internal.runtime.Scheduler;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.SlotRange;
+import dev.lockstep.topology.Topology;
+import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.HashMap;
+import java.util.HexFormat;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicIntegerArray;
+import java.util.concurrent.atomic.AtomicReferenceArray;
+import org.jspecify.annotations.Nullable;
+
+/** All shards of a deployment, and which of them owns which slot. Thread-safe. */
+public final class Routes {
+    /* The table holds for each slot where its calls go: its shard, or a crossing while it changes hands. It follows what
+     * changes in the topology, and what nodes answer (MOVED). Neither needs to be right: a node executes nothing of a slot
+     * that is not its own, so a wrong entry costs a detour. What must be right is the order of the calls, for which every
+     * change of an entry leads through a crossing.
+     *
+     * A deployment of one shard (one server, a Sentinel group) has no table and no crossings. */
+
+    private static final long QUIET_PAUSE = TimeUnit.MILLISECONDS.toNanos(1);
+    private static final long SEEK_PAUSE = TimeUnit.MILLISECONDS.toNanos(50);
+    private static final int PATIENT_REDIRECTS = 2;
+    private static final Backoff REDIRECTS = new Backoff(5, 50, TimeUnit.MILLISECONDS);
+
+    public final Trackers trackers = new Trackers();
+    final Scans scans = new Scans();
+    final Scripts scripts = new Scripts();
+    final Environment environment;
+
+    /** For all crossings together. */
+    final HeldBounds crossingBounds;
+
+    private final Limits limits;
+    private final LinkOpener opener;
+    private final Scheduler scheduler;
+    private final DispatchBarrier dispatches = new DispatchBarrier();
+    private final AtomicReferenceArray<@Nullable CallDestination> owners;
+    /** Whom the topology names as each slot's owner. */
+    private final AtomicReferenceArray<@Nullable ShardRoute> byTopology;
+
+    private final Set<Crossing> crossings = ConcurrentHashMap.newKeySet();
+    private final AtomicInteger changes = new AtomicInteger();
+    private final AtomicIntegerArray moves;
+    private final AtomicInteger turn = new AtomicInteger();
+
+    private volatile List<ShardRoute> shards = List.of();
+    private volatile boolean closed;
+    private volatile @Nullable Labels labels;
+
+    @GuardedBy("this")
+    private final Map<String, ShardRoute> byName = new LinkedHashMap<>();
+
+    @GuardedBy("this")
+    private long followed = -1;
+
+    public Routes(Environment environment, Limits limits) {
+        this.environment = environment;
+        this.limits = limits;
+        this.scheduler = environment.scheduler();
+        this.opener = new LinkOpener(environment);
+        this.crossingBounds = new HeldBounds(limits);
+        this.owners = new AtomicReferenceArray<>(environment.topology().slots());
+        this.byTopology = new AtomicReferenceArray<>(owners.length());
+        this.moves = new AtomicIntegerArray(owners.length());
+        for (int slot = 0; slot < owners.length(); slot++) {
+            owners.set(slot, uncovered(slot, null));
+        }
+    }
+
+    public boolean sharded() {
+        return owners.length() > 0;
+    }
+
+    public List<ShardRoute> all() {
+        return shards;
+    }
+
+    /**
+     * All shards, for a call that concerns each of them.
+     *
+     * @throws NoPrimaryException if none is known yet
+     */
+    public List<ShardRoute> allFor(String call) {
+        List<ShardRoute> now = shards;
+        if (now.isEmpty()) {
+            throw new NoPrimaryException(
+                    call + " was not sent: no shard of the cluster is known yet. Nothing was executed:"
+                            + " it is safe to call it again");
+        }
+        return now;
+    }
+
+    public boolean isClosed() {
+        return closed;
+    }
+
+    /** Opens the connections that a near cache needs, unless another one has done so. */
+    public void track(Trackers.Reader reader) {
+        trackers.add(reader);
+        shards.forEach(shard -> shard.tracked.follow());
+    }
+
+    public void untrack(Trackers.Reader reader) {
+        trackers.remove(reader);
+        shards.forEach(shard -> shard.tracked.follow());
+    }
+
+    /** Hands the call to the owner of its slot, or to any shard if it has none. */
+    public void submit(Call call) {
+        if (!sharded()) {
+            shards.get(0).submit(call);
+            return;
+        }
+        ShardRoute any = call.slot < 0 ? any() : null;
+        if (any != null) {
+            any.submit(call);
+            return;
+        }
+        int stripe = dispatches.enter();
+        try {
+            destination(Math.max(0, call.slot)).submit(call); // without a slot it waits there too, for the first shard
+        } finally {
+            dispatches.leave(stripe);
+        }
+    }
+
+    /** Hands over the calls of one caller, in order. */
+    public void submitAll(List<Call> calls) {
+        if (sharded()) {
+            calls.forEach(this::submit);
+        } else {
+            shards.get(0).submitAll(calls);
+        }
+    }
+
+    /** Where calls to a slot go now. */
+    public CallDestination destination(int slot) {
+        CallDestination way = owners.get(slot);
+        if (way == null) {
+            throw new IllegalStateException("Slot " + slot + " has no entry");
+        }
+        return way;
+    }
+
+    /** How many times the slot has begun to change hands; 0 without slots. */
+    int moves(int slot) {
+        return slot < 0 ? 0 : moves.get(slot);
+    }
+
+    /** The shard that owns the slot; null while it changes hands or has no owner. */
+    @Nullable
+    public ShardRoute owner(int slot) {
+        if (!sharded()) {
+            return shards.get(0);
+        }
+        CallDestination way = destination(slot);
+        return way instanceof Crossing crossing ? crossing.opened() : (ShardRoute) way;
+    }
+
+    /** A shard for what any shard can do: one that can be spoken to, if there is one. */
+    @Nullable
+    public ShardRoute any() {
+        List<ShardRoute> now = shards;
+        if (now.isEmpty()) {
+            return null; // nobody has been found yet
+        }
+        int start = Math.floorMod(turn.getAndIncrement(), now.size());
+        for (int i = 0; i < now.size(); i++) {
+            ShardRoute shard = now.get((start + i) % now.size());
+            if (shard.primary.address() != null) {
+                return shard;
+            }
+        }
+        return now.get(start);
+    }
+
+    /** Whether a call to this slot fails at once, since no shard owns it. */
+    boolean refusesUncovered(int slot) {
+        return limits.uncovered() == OnUncovered.FAIL && !shards.isEmpty() && namedOwner(slot) == null;
+    }
+
+    /** The shard that the topology names as the slot's owner; null if it names none. */
+    @Nullable
+    public ShardRoute namedOwner(int slot) {
+        return sharded() ? byTopology.get(slot) : shards.get(0);
+    }
+
+    /**
+     * What stands in a token for the shard: its name, which every process knows a Sentinel group by; in a Redis Cluster the
+     * slots that it owns here and now.
+     */
+    public String label(ShardRoute shard) {
+        return sharded() ? labels().getOrDefault(shard, "") : shard.name();
+    }
+
+    private Map<ShardRoute, String> labels() {
+        Labels known = labels;
+        int now = changes.get();
+        if (known == null || known.changes() != now) {
+            Map<ShardRoute, Long> sums = new HashMap<>();
+            shards.forEach(shard -> sums.put(shard, 0L));
+            for (int slot = 0; slot < owners.length(); slot++) {
+                if (owners.get(slot) instanceof ShardRoute owner) {
+                    sums.merge(owner, mixed(slot), Long::sum);
+                }
+            }
+            Map<ShardRoute, String> texts = new HashMap<>();
+            sums.forEach(
+                    (shard, sum) -> texts.put(shard, "slots-" + HexFormat.of().toHexDigits(sum)));
+            known = new Labels(now, texts);
+            labels = known;
+        }
+        return known.texts();
+    }
+
+    /** A number that looks random, and is the same for the same slot in every process. */
+    private static long mixed(int slot) {
+        long mixed = (slot + 1) * 0x9E3779B97F4A7C15L;
+        mixed = (mixed ^ (mixed >>> 30)) * 0xBF58476D1CE4E5B9L;
+        mixed = (mixed ^ (mixed >>> 27)) * 0x94D049BB133111EBL;
+        return mixed ^ (mixed >>> 31);
+    }
+
+    /** The labels of all shards after so many changes. */
+    private record Labels(int changes, Map<ShardRoute, String> texts) {}
+
+    /** A node of {@code from} has answered that it is not responsible for the call, which has been taken back. */
+    void redirected(Call call, Redirect redirect, ShardRoute from) {
+        int times = ++call.redirects;
+        long pause = REDIRECTS.nanos(times);
+        NodeAddress node = redirect.node();
+        ShardRoute named = node == null ? null : shardOf(node);
+        if (node != null) {
+            from.context.suspect(node, "named by " + redirect.text());
+        }
+        if (redirect.kind() == Redirect.Kind.MOVED && redirect.slot() != call.slot && named != null) {
+            named.ask(call); // its key is not where it was looked for: that says nothing about the other slot
+            return;
+        }
+        if (call.slot < 0 || call.traits.blocks(call.request)) {
+            scheduler.later(pause, () -> submit(call)); // has no order to keep
+            return;
+        }
+        switch (redirect.kind()) {
+            case MOVED -> {
+                from.suspectPrimary(redirect.text());
+                cross(call, from, named, times > PATIENT_REDIRECTS ? pause : 0, redirect.text());
+            }
+            case ASK -> {
+                boolean waiting = destination(call.slot) instanceof Crossing crossing && crossing.from == from;
+                if (named == null || waiting) {
+                    cross(call, from, from, pause, redirect.text());
+                } else {
+                    named.ask(call);
+                }
+            }
+            case TRYAGAIN -> cross(call, from, from, pause, redirect.text());
+            case CLUSTERDOWN -> {
+                if (limits.uncovered() == OnUncovered.FAIL && redirect.text().contains("not served")) {
+                    call.fail(new NotSentException(call.name() + " was not executed: " + redirect.text()));
+                } else {
+                    cross(call, from, from, pause, redirect.text());
+                }
+            }
+        }
+    }
+
+    private @Nullable ShardRoute shardOf(NodeAddress primary) {
+        for (ShardRoute shard : shards) {
+            if (primary.equals(shard.primary.target())) {
+                return shard;
+            }
+        }
+        return null;
+    }
+
+    /** Leads the call through a crossing, from one shard to another (null: it is not known yet which). */
+    private void cross(Call call, ShardRoute from, @Nullable ShardRoute to, long pauseNanos, String why) {
+        CallDestination now = cross(call.slot, from, to, pauseNanos, why);
+        if (now instanceof Crossing crossing && crossing.from == from) {
+            crossing.giveBack(call);
+        } else if (pauseNanos > 0) {
+            scheduler.later(pauseNanos, () -> submit(call));
+        } else {
+            submit(call);
+        }
+    }
+
+    /** Puts a crossing in the slot's place if {@code from} is there; returns what is there then. */
+    private CallDestination cross(int slot, ShardRoute from, @Nullable ShardRoute to, long pauseNanos, String why) {
+        CallDestination now = destination(slot);
+        if (now == from) {
+            Crossing made = new Crossing(slot, from, this, why);
+            made.leadsTo(to, why);
+            if (pauseNanos > 0) {
+                made.pause();
+            }
+            crossings.add(made);
+            if (owners.compareAndSet(slot, from, made)) {
+                begin(from, Map.of(slot, made));
+                if (pauseNanos > 0) {
+                    scheduler.later(pauseNanos, made::resume);
+                }
+                seekDestination(made);
+            } else {
+                crossings.remove(made);
+            }
+            now = destination(slot);
+        }
+        if (now instanceof Crossing crossing && crossing.from == from && to != null && !crossing.hasDestination()) {
+            crossing.leadsTo(to, why);
+        }
+        return now;
+    }
+
+    /** A hint may name a node that nobody knows: after a while the slot goes where the topology has it, right or not. */
+    private void seekDestination(Crossing crossing) {
+        if (!crossing.hasDestination() && crossing.opened() == null) {
+            scheduler.later(SEEK_PAUSE, () -> {
+                ShardRoute owner = namedOwner(crossing.slot);
+                if (owner != null && !crossing.hasDestination()) {
+                    crossing.leadsTo(owner, "the topology has it there");
+                } else {
+                    seekDestination(crossing);
+                }
+            });
+        }
+    }
+
+    /** A primary that did not have what came with its last slot has taken over: whoever saw that elsewhere is told. */
+    void reportLossAt(ShardRoute heir) {
+        known().forEach(shard -> shard.history.reportLossAt(heir.history));
+    }
+
+    private synchronized List<ShardRoute> known() {
+        return List.copyOf(byName.values());
+    }
+
+    /** A node of {@code from} has told on a connection that is not ours to repeat on that the slot is elsewhere. */
+    public void moved(int slot, Redirect redirect, ShardRoute from) {
+        NodeAddress node = redirect.node();
+        from.suspectPrimary(redirect.text());
+        if (redirect.kind() == Redirect.Kind.MOVED && node != null && !from.has(node)) {
+            from.context.suspect(node, "named by " + redirect.text());
+            cross(slot, from, shardOf(node), 0, redirect.text());
+        }
+    }
+
+    /** The crossings have taken their slots' places in the table. */
+    private void begin(ShardRoute from, Map<Integer, Crossing> made) {
+        changes.incrementAndGet();
+        made.keySet().forEach(moves::incrementAndGet); // before any of them can open
+        await(dispatches.begin(), new Evacuation(from, made));
+    }
+
+    private void await(DispatchBarrier.Wait wait, Evacuation evacuation) {
+        if (wait.isOver()) {
+            evacuation.go();
+        } else {
+            scheduler.later(QUIET_PAUSE, () -> await(wait, evacuation));
+        }
+    }
+
+    /** The crossing is open: calls need not go through it any more. */
+    void leave(Crossing crossing) {
+        owners.compareAndSet(crossing.slot, crossing, crossing.opened());
+        changes.incrementAndGet();
+        crossings.remove(crossing);
+        ShardRoute from = crossing.from;
+        if (from != null && !shards.contains(from)) {
+            scheduler.later(QUIET_PAUSE, this::dissolve);
+        }
+    }
+
+    private Crossing uncovered(int slot, @Nullable ShardRoute from) {
+        Crossing crossing = new Crossing(slot, from, this, "no shard covers it");
+        crossings.add(crossing);
+        return crossing;
+    }
+
+    /** The topology has changed: makes routes for new shards, and has slots cross over that have gone to another one. */
+    public synchronized void follow(Topology topology) {
+        if (closed || topology.version() < followed) {
+            return;
+        }
+        followed = topology.version();
+        List<ShardRoute> now = new ArrayList<>();
+        @Nullable ShardRoute[] covering = new ShardRoute[byTopology.length()];
+        for (Shard shard : topology.shards()) {
+            ShardRoute route = byName.computeIfAbsent(
+                    shard.name(), name -> new ShardRoute(new ShardContext(name, environment, opener), this, limits));
+            now.add(route);
+            for (SlotRange range : sharded() ? shard.slots() : List.<SlotRange>of()) {
+                Arrays.fill(covering, range.first(), range.last() + 1, route);
+            }
+        }
+        shards = List.copyOf(now);
+        for (Shard shard : topology.shards()) {
+            ShardRoute route = byName.get(shard.name());
+            if (route != null) {
+                route.follow(shard);
+            }
+        }
+        assign(covering);
+        dissolve();
+    }
+
+    private void assign(@Nullable ShardRoute[] covering) {
+        Map<ShardRoute, Map<Integer, Crossing>> leaving = new LinkedHashMap<>();
+        for (int slot = 0; slot < covering.length; slot++) {
+            ShardRoute to = covering[slot];
+            boolean stranded = destination(slot) instanceof ShardRoute owner && !shards.contains(owner);
+            if (to != byTopology.get(slot) || stranded) {
+                byTopology.set(slot, to);
+                assign(slot, to, leaving);
+            }
+        }
+        leaving.forEach(this::begin);
+    }
+
+    private void assign(int slot, @Nullable ShardRoute to, Map<ShardRoute, Map<Integer, Crossing>> leaving) {
+        String why = to == null ? "no shard covers it any more" : "it goes to shard " + to.name();
+        while (true) {
+            CallDestination now = destination(slot);
+            if (now instanceof Crossing crossing) {
+                if (crossing.leadsTo(to, why)) {
+                    return;
+                }
+                leave(crossing); // it has just opened, to somebody else
+            } else if (now == to) {
+                return;
+            } else {
+                ShardRoute from = (ShardRoute) now;
+                Crossing made = new Crossing(slot, from, this, why);
+                made.leadsTo(to, why);
+                crossings.add(made);
+                if (owners.compareAndSet(slot, now, made)) {
+                    leaving.computeIfAbsent(from, shard -> new HashMap<>()).put(slot, made);
+                    return;
+                }
+                crossings.remove(made);
+            }
+        }
+    }
+
+    /** Closes the routes of shards that are no more, once no slot and no crossing refers to them. */
+    private synchronized void dissolve() {
+        byName.values().removeIf(route -> {
+            boolean gone =
+                    !shards.contains(route) && crossings.stream().noneMatch(crossing -> crossing.refersTo(route));
+            for (int slot = 0; gone && slot < owners.length(); slot++) {
+                gone = owners.get(slot) != route;
+            }
+            if (gone) {
+                route.close(true);
+            }
+            return gone;
+        });
+    }
+
+    public void sweep() {
+        shards.forEach(ShardRoute::sweep);
+        crossings.forEach(Crossing::sweep);
+    }
+
+    public void close() {
+        List<ShardRoute> left;
+        synchronized (this) {
+            closed = true;
+            left = List.copyOf(byName.values());
+        }
+        String when = "before Lockstep was closed";
+        crossings.forEach(crossing -> crossing.close().forEach(call -> call.giveUp(when, "it waited")));
+        left.forEach(shard -> shard.close(false));
+    }
+}

@@ -1,0 +1,286 @@
+package dev.lockstep.client.internal.route;
+
+import dev.lockstep.client.OnRollback;
+import dev.lockstep.client.StaleReadException;
+import dev.lockstep.client.internal.call.Call;
+import dev.lockstep.client.internal.call.CallDestination;
+import dev.lockstep.client.internal.command.CommandTraits;
+import dev.lockstep.client.internal.command.Redirect;
+import dev.lockstep.client.internal.durable.GroupCommit;
+import dev.lockstep.client.internal.durable.Losses;
+import dev.lockstep.client.internal.history.Floor;
+import dev.lockstep.client.internal.history.Lineage;
+import dev.lockstep.client.internal.history.Mark;
+import dev.lockstep.client.internal.history.ShardHistory;
+import dev.lockstep.client.internal.link.Attempt;
+import dev.lockstep.client.internal.link.NodeLink;
+import dev.lockstep.client.internal.link.ShardContext;
+import dev.lockstep.client.internal.near.TrackedLane;
+import dev.lockstep.client.internal.primary.BlockingLane;
+import dev.lockstep.client.internal.primary.PrimaryLane;
+import dev.lockstep.client.internal.replica.Replicas;
+import dev.lockstep.client.internal.runtime.Limits;
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Position;
+import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.Shard;
+import io.lettuce.core.protocol.CommandType;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** One shard as a call sees it. The route chooses a lane for the call, and notes what the reply shows before the caller gets it. Thread-safe. */
+public final class ShardRoute implements CallDestination, PrimaryLane.Owner, Replicas.Owner, TrackedLane.Owner {
+
+    public final ShardContext context;
+    public final ShardHistory history;
+    public final PrimaryLane primary;
+    final TrackedLane tracked;
+    public final BlockingLane blocking;
+    public final GroupCommit commit;
+    public final Losses losses;
+
+    /** The exclusive connections. Each takes the run ID of the primary whenever the lane has a new link. */
+    public final Set<Consumer<String>> exclusives = ConcurrentHashMap.newKeySet();
+
+    private final Routes routes;
+    private final Replicas replicas;
+
+    ShardRoute(ShardContext context, Routes routes, Limits limits) {
+        this.context = context;
+        this.routes = routes;
+        this.history = context.history;
+        this.primary = new PrimaryLane(context, this, limits);
+        this.replicas =
+                new Replicas(context, primary, this, limits.replicaPatience().toNanos());
+        this.tracked = new TrackedLane(context, primary, this, routes.trackers);
+        this.blocking = new BlockingLane(context, primary, this);
+        this.commit = new GroupCommit(history, replicas::copies, context.counters);
+        this.losses = new Losses(context, replicas, limits.journalBytes());
+    }
+
+    public String name() {
+        return history.name();
+    }
+
+    @Override
+    public void submit(Call call) {
+        CommandTraits traits = call.traits;
+        Floor floor = call.floor(history);
+        call.goesTo(this);
+        if (traits.access() == CommandTraits.Access.SCAN) {
+            routes.scans.continues(call, name());
+        } else if (call.command.getType() == CommandType.SCRIPT) {
+            routes.scripts.seen(call);
+        }
+        boolean readsReplicas = call.policy.readsReplicas();
+        if (readsReplicas && !traits.isRead()) {
+            call.orderReadsBehindOn(floor);
+        }
+        if (traits.blocks(call.request)) {
+            blocking.submit(call);
+        } else if (!readsReplicas || floor.hasUnansweredWrites(call.bucket)) {
+            primary.submit(call);
+        } else if (call.keep != null && tracked.send(call)) {
+            return;
+        } else if (isForReplicas(call)) {
+            replicas.submit(call);
+        } else {
+            primary.submit(call);
+        }
+    }
+
+    /** If a slot can move, a replica's reply about several keys does not show whether one of them has left. MGET is the exception. */
+    private boolean isForReplicas(Call call) {
+        return call.traits.access() == CommandTraits.Access.READ
+                && (!context.slotsMove || call.traits.singleKey() || call.command.getType() == CommandType.MGET);
+    }
+
+    /** Submits the calls of one caller in order. Plain calls to the primary go to its link together. */
+    void submitAll(List<Call> calls) {
+        int from = 0;
+        for (int i = 0; i < calls.size(); i++) {
+            Call call = calls.get(i);
+            if (isPlain(call)) {
+                call.goesTo(this);
+            } else {
+                sendTogether(calls.subList(from, i));
+                submit(call);
+                from = i + 1;
+            }
+        }
+        sendTogether(calls.subList(from, calls.size()));
+    }
+
+    private void sendTogether(List<Call> calls) {
+        if (!calls.isEmpty()) {
+            primary.submitAll(calls);
+        }
+    }
+
+    private static boolean isPlain(Call call) {
+        CommandTraits traits = call.traits;
+        return !call.policy.readsReplicas()
+                && traits.access() != CommandTraits.Access.SCAN
+                && call.command.getType() != CommandType.SCRIPT
+                && !traits.blocks(call.request);
+    }
+
+    /** Sends the call to the primary after an {@code ASKING}: the shard is importing the slot, and has the key already. */
+    void ask(Call call) {
+        call.goesTo(this);
+        call.asking = true;
+        primary.submit(call);
+    }
+
+    @Override
+    public void answer(Attempt attempt, Call call) {
+        Floor floor = call.floor(history);
+        Mark mark = attempt.mark;
+        Position seen = attempt.seen;
+        if (mark != null) {
+            floor.raise(call.bucket, mark);
+        } else if (seen != null) {
+            floor.raise(call.bucket, seen);
+        }
+        if (call.policy.onRollback() == OnRollback.FAIL && call.traits.isRead() && floor.takeRollback()) {
+            call.fail(new StaleReadException("A failover of shard " + name()
+                    + " took back writes that this session had seen. The session continues with the data of the"
+                    + " new primary: read again what you need"));
+            return;
+        }
+        boolean executed = attempt.error() == null;
+        if (executed && call.traits.access() == CommandTraits.Access.SCAN) {
+            attempt.beforeDelivery = () -> routes.scans.answered(call, attempt.link.identity.runId());
+        } else if (executed && !call.traits.isRead()) {
+            losses.wrote(call, mark);
+            call.policy.floors().wrote(call.traits, call.request, mark, history);
+        }
+        if (executed && call.isDurable()) {
+            commit.await(call, mark, attempt::deliver, context.scheduler.now());
+        } else {
+            attempt.deliver();
+        }
+    }
+
+    @Override
+    public void redirected(Call call, Redirect redirect) {
+        context.counters.retried.increment();
+        routes.redirected(call, redirect, this);
+    }
+
+    @Override
+    public boolean hasLeft(Call call) {
+        return context.slotsMove
+                && !call.asking
+                && (call.slot < 0 ? primary.isClosed() : routes.destination(call.slot) != this);
+    }
+
+    @Override
+    public void passOn(Call call) {
+        if (!call.isDone()) {
+            call.takeBack();
+            context.scheduler.later(0, () -> routes.submit(call));
+        }
+    }
+
+    @Override
+    public void again(Call call) {
+        call.takeBack();
+        context.counters.retried.increment();
+        routes.submit(call);
+    }
+
+    @Override
+    public int moves(int slot) {
+        return routes.moves(slot);
+    }
+
+    @Override
+    public boolean owns(int slot, int moves) {
+        return slot < 0 || (routes.moves(slot) == moves && routes.destination(slot) == this);
+    }
+
+    @Override
+    public String trouble() {
+        return primary.trouble();
+    }
+
+    public void suspectPrimary(String why) {
+        NodeAddress node = primary.target();
+        if (node != null) {
+            context.suspect(node, why);
+        }
+    }
+
+    @Override
+    public boolean has(NodeAddress node) {
+        return replicas.has(node) || node.equals(primary.target());
+    }
+
+    /** Takes the shard as the topology has it now. */
+    void follow(Shard shard) {
+        Node node = shard.primary();
+        history.topologyNames(node); // before the replicas change: see agreedLineage
+        if (node != null) {
+            primary.primaryIs(node);
+        }
+        replicas.are(shard.replicas());
+        tracked.follow();
+        replicasChanged();
+    }
+
+    @Override
+    public void follow(@Nullable ReplicationInfo previous, ReplicationInfo info) {
+        Lineage changed = history.follow(previous, info);
+        if (changed != null) {
+            commit.rebased();
+            losses.rebased(changed);
+        }
+    }
+
+    @Override
+    public void movedTo(NodeLink link, Mark afterwards) {
+        if (history.movedTo(link.address, afterwards)) {
+            routes.reportLossAt(this);
+        }
+        String runId = link.identity.runId();
+        blocking.movedTo(runId);
+        exclusives.forEach(exclusive -> exclusive.accept(runId));
+        routes.scripts.load(link);
+    }
+
+    @Override
+    public void repairOn(NodeLink link) {
+        if (losses.repairOn(link)) {
+            history.repairs(primary.now());
+        }
+    }
+
+    @Override
+    public void replicasChanged() {
+        commit.heard();
+        losses.letGo();
+    }
+
+    /** Forgets calls that have ended. */
+    void sweep() {
+        primary.sweep();
+        commit.sweep();
+    }
+
+    /** @param dissolving whether only this shard has left the deployment. Its calls then go to the present owners of their slots */
+    void close(boolean dissolving) {
+        blocking.close(dissolving);
+        tracked.close();
+        replicas.close();
+        primary.close(dissolving);
+        if (dissolving) {
+            losses.close();
+            history.dissolve();
+        }
+    }
+}

@@ -1,0 +1,46 @@
+package dev.lockstep.client.internal.runtime;
+
+import io.lettuce.core.protocol.RedisCommand;
+import java.nio.ByteBuffer;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One socket to one server, with the event loop that serves it. It never reconnects. The hooks run on the event loop.
+ *
+ * <p>Only the event loop may set a hook or write commands together. Any thread may call the other methods.
+ */
+public interface Connection {
+
+    /** @throws RejectedExecutionException if the event loop has ended */
+    void execute(Runnable task);
+
+    boolean isEventLoop(Thread thread);
+
+    /** Runs the hook whenever bytes arrive. */
+    void onRead(Runnable hook);
+
+    /** Runs the hook when the socket is lost, before the unanswered commands fail; at once if the socket is lost already. */
+    void onLoss(Runnable hook);
+
+    /** Gives the hook the keys of each invalidation message, or null for all keys. The messages keep their order with the replies. */
+    void onInvalidation(Consumer<@Nullable List<ByteBuffer>> hook);
+
+    /** Sends one command. If that is not possible, only this command fails. */
+    void write(RedisCommand<?, ?, ?> command);
+
+    /**
+     * Writes the commands in order for the next {@link #flush}. If that is not possible, the socket closes, and the commands may never
+     * be completed.
+     *
+     * @param commands must not change afterwards
+     * @param length about how many bytes they take
+     */
+    void writeTogether(List<? extends RedisCommand<?, ?, ?>> commands, int length);
+
+    void flush();
+
+    /** Closes the socket without waiting. */
+    void drop();
+}

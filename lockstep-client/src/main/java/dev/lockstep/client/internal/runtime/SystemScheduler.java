@@ -1,0 +1,63 @@
+package dev.lockstep.client.internal.runtime;
+
+import io.netty.util.concurrent.DefaultThreadFactory;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+
+/** The system's clock, and the two threads that a client has besides its event loops. */
+public final class SystemScheduler implements Scheduler, AutoCloseable {
+
+    private final ScheduledExecutorService timer = Executors.newSingleThreadScheduledExecutor(task -> {
+        Thread thread = new Thread(task, "lockstep-client-timer");
+        thread.setDaemon(true);
+        return thread;
+    });
+    private final ExecutorService queues =
+            Executors.newSingleThreadExecutor(new DefaultThreadFactory("lockstep-call-queues", true));
+
+    @Override
+    public long now() {
+        return System.nanoTime();
+    }
+
+    @Override
+    public void later(long nanos, Runnable action) {
+        try {
+            timer.schedule(action, nanos, TimeUnit.NANOSECONDS);
+        } catch (RejectedExecutionException closed) {
+            // Closing the client ends all calls.
+        }
+    }
+
+    @Override
+    public void execute(Runnable action) {
+        try {
+            queues.execute(action);
+        } catch (RejectedExecutionException closed) {
+            // Closing the client ends all calls.
+        }
+    }
+
+    @Override
+    public void await(CompletableFuture<?> future, long nanos) {
+        try {
+            future.get(nanos, TimeUnit.NANOSECONDS);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        } catch (ExecutionException | TimeoutException e) {
+            // The caller looks at the future.
+        }
+    }
+
+    @Override
+    public void close() {
+        timer.shutdownNow();
+        queues.shutdown();
+    }
+}
