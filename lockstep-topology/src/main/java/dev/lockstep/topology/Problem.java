@@ -55,7 +55,10 @@ record Problem(Kind kind, String text, boolean lasting) {
                     "it does not speak the Redis protocol in plain text; if it wants TLS, " + approach.otherwise(),
                     true);
         }
-        if (text.contains("closed prematurely") || text.contains("Connection reset")) {
+        // Lettuce misses its handshake handler if the server has closed the connection before the handler is looked up.
+        if (text.contains("closed prematurely")
+                || text.contains("RedisHandshakeHandler not registered")
+                || text.contains("Connection reset")) {
             return new Problem(
                     Kind.UNREACHABLE,
                     "it closes new connections; if " + (approach.tls() ? "that port has no TLS, " : "it wants TLS, ")

@@ -2,10 +2,13 @@ package dev.lockstep.topology;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import io.lettuce.core.RedisConnectionException;
 import java.util.Map;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeoutException;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
 
 class ProblemTest {
 
@@ -17,5 +20,18 @@ class ProblemTest {
                         .text())
                 .isEqualTo("it does not answer in time");
         assertThat(Problem.of(new IllegalStateException(), PLAIN).text()).isEqualTo("IllegalStateException");
+    }
+
+    /** Lettuce reports the second if the server closes the connection before Lettuce has looked up its handshake handler. */
+    @ParameterizedTest
+    @ValueSource(strings = {"Connection closed prematurely", "RedisHandshakeHandler not registered"})
+    void a_server_that_closes_a_new_connection_may_want_tls(String message) {
+        Throwable failure = new RedisConnectionException("Unable to connect", new IllegalStateException(message));
+
+        assertThat(Problem.of(failure, PLAIN))
+                .isEqualTo(new Problem(
+                        TopologyException.Kind.UNREACHABLE,
+                        "it closes new connections; if it wants TLS, use rediss…://",
+                        false));
     }
 }
