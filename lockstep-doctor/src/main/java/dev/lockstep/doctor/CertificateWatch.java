@@ -1,6 +1,7 @@
 package dev.lockstep.doctor;
 
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.Causes;
 import io.lettuce.core.resource.NettyCustomizer;
 import io.netty.channel.Channel;
 import io.netty.handler.ssl.SslHandler;
@@ -67,11 +68,6 @@ final class CertificateWatch implements NettyCustomizer {
     }
 
     private static @Nullable Validity refused(Throwable failure) {
-        for (Throwable at = failure; at != null; at = at.getCause()) {
-            if (at instanceof CertificateExpiredException) {
-                return Validity.ENDED;
-            }
-        }
-        return null;
+        return Causes.find(failure, CertificateExpiredException.class) == null ? null : Validity.ENDED;
     }
 }

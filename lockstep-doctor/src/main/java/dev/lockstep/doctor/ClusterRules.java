@@ -1,8 +1,8 @@
 package dev.lockstep.doctor;
 
-import static dev.lockstep.doctor.Ask.MAP;
-import static dev.lockstep.doctor.Ask.SETTINGS;
-import static dev.lockstep.doctor.Ask.STATE;
+import static dev.lockstep.doctor.Question.MAP;
+import static dev.lockstep.doctor.Question.SETTINGS;
+import static dev.lockstep.doctor.Question.STATE;
 
 import dev.lockstep.doctor.Rule.Notes;
 import dev.lockstep.topology.Deployment;
@@ -32,13 +32,13 @@ final class ClusterRules {
     private ClusterRules() {}
 
     /** Whether its shards are known. */
-    private static boolean isCluster(Facts facts) {
+    private static boolean isCluster(ObservedFacts facts) {
         return facts.deployment().mode() == Deployment.Mode.CLUSTER
                 && facts.problem().isEmpty();
     }
 
     /** The line that settles whose slots are. It waits for a node that hangs, and would give away the slots of a dead one. */
-    private static String fix(Facts facts) {
+    private static String fix(ObservedFacts facts) {
         boolean allAnswer = facts.topology().shards().stream()
                 .flatMap(shard -> Stream.concat(Stream.ofNullable(shard.primary()), shard.replicas().stream()))
                 .allMatch(Node::reachable);
@@ -51,7 +51,7 @@ final class ClusterRules {
                         "Start the nodes that do not answer, or have the others forget them (CLUSTER FORGET). Then ask again");
     }
 
-    private static void uncovered(Facts facts, Notes notes) {
+    private static void uncovered(ObservedFacts facts, Notes notes) {
         List<SlotRange> missing = facts.topology().uncovered();
         if (isCluster(facts) && !missing.isEmpty()) {
             notes.error(
@@ -62,7 +62,7 @@ final class ClusterRules {
         }
     }
 
-    private static void down(Facts facts, Notes notes) {
+    private static void down(ObservedFacts facts, Notes notes) {
         facts.servers()
                 .filter(Server::shutOut)
                 .forEach(node -> notes.error(
@@ -73,7 +73,7 @@ final class ClusterRules {
                                 + " 10000 above the others"));
     }
 
-    private static void open(Facts facts, Notes notes) {
+    private static void open(ObservedFacts facts, Notes notes) {
         slots(
                 facts.slots().open(),
                 " has not finished moving slots ",
@@ -82,16 +82,17 @@ final class ClusterRules {
                 notes);
     }
 
-    private static void disputed(Facts facts, Notes notes) {
+    private static void disputed(ObservedFacts facts, Notes notes) {
         slots(
                 facts.slots().disputed(),
                 " names another owner than most nodes do for slots ",
-                "The nodes redirect applications to each other, and some write to a node that loses the" + " slot",
+                "The nodes redirect applications to each other, and some write to a node that loses the slot",
                 facts,
                 notes);
     }
 
-    private static void slots(Map<String, BitSet> doubts, String seen, String matters, Facts facts, Notes notes) {
+    private static void slots(
+            Map<String, BitSet> doubts, String seen, String matters, ObservedFacts facts, Notes notes) {
         facts.servers().forEach(node -> {
             BitSet slots = doubts.get(node.address().toString());
             if (slots != null) {
@@ -101,7 +102,7 @@ final class ClusterRules {
         });
     }
 
-    private static void fewPrimaries(Facts facts, Notes notes) {
+    private static void fewPrimaries(ObservedFacts facts, Notes notes) {
         long owners = facts.topology().shards().stream()
                 .filter(shard -> !shard.slots().isEmpty())
                 .count();
@@ -114,7 +115,7 @@ final class ClusterRules {
         }
     }
 
-    private static void nodeTimeout(Facts facts, Notes notes) {
+    private static void nodeTimeout(ObservedFacts facts, Notes notes) {
         if (facts.deployment().mode() != Deployment.Mode.CLUSTER) {
             return;
         }

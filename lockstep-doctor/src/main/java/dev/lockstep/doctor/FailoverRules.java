@@ -1,8 +1,8 @@
 package dev.lockstep.doctor;
 
-import static dev.lockstep.doctor.Ask.COMMANDS;
-import static dev.lockstep.doctor.Ask.INFO;
-import static dev.lockstep.doctor.Ask.SETTINGS;
+import static dev.lockstep.doctor.Question.COMMANDS;
+import static dev.lockstep.doctor.Question.INFO;
+import static dev.lockstep.doctor.Question.SETTINGS;
 
 import dev.lockstep.doctor.Rule.Notes;
 import dev.lockstep.topology.Deployment;
@@ -25,8 +25,8 @@ final class FailoverRules {
 
     private FailoverRules() {}
 
-    private static void wrongRole(Facts facts, Notes notes) {
-        for (Copies shard : facts.shards()) {
+    private static void wrongRole(ObservedFacts facts, Notes notes) {
+        for (ShardServers shard : facts.shards()) {
             Server primary = shard.primary();
             if (primary != null && says(primary, Role.REPLICA)) {
                 notes.warn(
@@ -50,13 +50,13 @@ final class FailoverRules {
                                             || !rivals.contains(primary)
                                             || facts.deployment().mode() == Deployment.Mode.CLUSTER
                                     ? "If it lasts, see which of them has the data before you make the other one its replica"
-                                    : new Rivals(facts, rivals).cure()));
+                                    : new RivalPrimaries(facts, rivals).cure()));
         }
     }
 
     /** A link that is up may lead to the primary of another group, whose address was reused. */
-    private static void foreignReplica(Facts facts, Notes notes) {
-        for (Copies shard : facts.shards()) {
+    private static void foreignReplica(ObservedFacts facts, Notes notes) {
+        for (ShardServers shard : facts.shards()) {
             Server primary = shard.primary();
             ReplicationInfo leads = primary != null && says(primary, Role.PRIMARY)
                     ? primary.node().info()
@@ -84,7 +84,7 @@ final class FailoverRules {
         }
     }
 
-    private static boolean hasJustTakenOver(Copies shard) {
+    private static boolean hasJustTakenOver(ShardServers shard) {
         return shard.primary() == null
                 && shard.replicas().stream()
                                 .filter(replica -> says(replica, Role.PRIMARY))
@@ -97,12 +97,12 @@ final class FailoverRules {
         return server.node().reachable() && info != null && info.role() == role;
     }
 
-    private static void nobodyMayTakeOver(Facts facts, Notes notes) {
+    private static void nobodyMayTakeOver(ObservedFacts facts, Notes notes) {
         boolean cluster = facts.deployment().mode() == Deployment.Mode.CLUSTER;
         if (facts.deployment().mode() == Deployment.Mode.STANDALONE) {
             return;
         }
-        for (Copies shard : facts.shards()) {
+        for (ShardServers shard : facts.shards()) {
             boolean barred = !shard.replicas().isEmpty()
                     && shard.replicas().stream()
                             .allMatch(replica -> cluster
@@ -123,7 +123,7 @@ final class FailoverRules {
         }
     }
 
-    private static void replicaWritable(Facts facts, Notes notes) {
+    private static void replicaWritable(ObservedFacts facts, Notes notes) {
         facts.servers()
                 .filter(server -> !server.isPrimary() && server.settings().is("replica-read-only", "no"))
                 .forEach(replica -> notes.warn(
@@ -134,7 +134,7 @@ final class FailoverRules {
                         replica.set("replica-read-only", "yes")));
     }
 
-    private static void renamedCommands(Facts facts, Notes notes) {
+    private static void renamedCommands(ObservedFacts facts, Notes notes) {
         if (facts.deployment().mode() != Deployment.Mode.SENTINEL) {
             return;
         }
@@ -148,11 +148,11 @@ final class FailoverRules {
                                 + " rename-command out of the server's and use ACL rules"));
     }
 
-    private static void oneHost(Facts facts, Notes notes) {
+    private static void oneHost(ObservedFacts facts, Notes notes) {
         if (facts.isLocal()) {
             return;
         }
-        for (Copies shard : facts.shards()) {
+        for (ShardServers shard : facts.shards()) {
             List<String> hosts = shard.all()
                     .map(server -> server.address().host())
                     .distinct()

@@ -1,6 +1,6 @@
 package dev.lockstep.doctor;
 
-import java.util.LinkedHashMap;
+import dev.lockstep.topology.internal.InfoText;
 import java.util.Map;
 
 /** Names and values as a server tells them, in its {@code INFO} or its settings. A name that it does not know has no value. */
@@ -8,16 +8,8 @@ record Fields(Map<String, String> values) {
 
     static final Fields NONE = new Fields(Map.of());
 
-    /** Reads the lines {@code name:value} of an {@code INFO}. */
     static Fields ofInfo(String text) {
-        Map<String, String> values = new LinkedHashMap<>();
-        text.lines().forEach(line -> {
-            int colon = line.indexOf(':');
-            if (colon > 0) {
-                values.put(line.substring(0, colon), line.substring(colon + 1).strip());
-            }
-        });
-        return new Fields(values);
+        return new Fields(new InfoText(text).fields());
     }
 
     String text(String name) {

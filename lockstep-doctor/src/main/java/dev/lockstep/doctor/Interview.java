@@ -47,44 +47,45 @@ final class Interview {
      * @param patient whether those are asked, too, that did not answer the topology just now: a server that is late is not
      *     dead, but to find that out takes time
      */
-    Facts facts(Set<Ask> wanted, boolean patient, long now) {
-        Set<Ask> questions = EnumSet.copyOf(wanted);
+    ObservedFacts facts(Set<Question> wanted, boolean patient, long now) {
+        Set<Question> questions = EnumSet.copyOf(wanted);
         if (deployment.mode() != Deployment.Mode.CLUSTER) {
-            questions.removeAll(Set.of(Ask.MAP, Ask.STATE, Ask.FUNCTIONS));
+            questions.removeAll(Set.of(Question.MAP, Question.STATE, Question.FUNCTIONS));
         }
         Topology seen = watcher.seen();
         String problem = seen.version() == 0 ? watcher.problem() : "";
         List<SentinelView> views = watcher.sentinels();
         NodeAddress named = named(views);
-        List<CompletableFuture<Copies>> shards = seen.shards().stream()
+        List<CompletableFuture<ShardServers>> shards = seen.shards().stream()
                 .map(shard -> copies(placed(shard, named), questions, patient))
                 .toList();
         List<CompletableFuture<Sentinel>> sentinels =
                 views.stream().map(view -> sentinel(view, questions, patient)).toList();
-        List<Copies> told = shards.stream().map(CompletableFuture::join).toList();
+        List<ShardServers> told = shards.stream().map(CompletableFuture::join).toList();
         List<Sentinel> heard = sentinels.stream().map(CompletableFuture::join).toList();
-        return new Facts(
+        return new ObservedFacts(
                 deployment,
                 now,
-                new Topology(seen.version(), told.stream().map(Copies::shard).toList()),
+                new Topology(
+                        seen.version(), told.stream().map(ShardServers::shard).toList()),
                 problem,
                 told,
                 heard,
                 Electorate.of(views),
                 doubts(told),
-                questions.contains(Ask.SETTINGS) ? tried(told, heard) : Tried.NOTHING,
+                questions.contains(Question.SETTINGS) ? tried(told, heard) : TrialResults.NOTHING,
                 certificates.get());
     }
 
-    private Tried tried(List<Copies> shards, List<Sentinel> sentinels) {
+    private TrialResults tried(List<ShardServers> shards, List<Sentinel> sentinels) {
         try (Trials trials = new Trials(watcher)) {
-            return Tried.by(trials, shards, sentinels);
+            return TrialResults.by(trials, shards, sentinels);
         }
     }
 
-    private static SlotDoubts doubts(List<Copies> shards) {
+    private static SlotDoubts doubts(List<ShardServers> shards) {
         Map<String, SlotTable> tables = new HashMap<>();
-        shards.stream().flatMap(Copies::all).forEach(server -> {
+        shards.stream().flatMap(ShardServers::all).forEach(server -> {
             if (server.slots() != null) {
                 tables.put(server.address().toString(), server.slots());
             }
@@ -92,7 +93,7 @@ final class Interview {
         return SlotDoubts.of(tables);
     }
 
-    private CompletableFuture<Copies> copies(Shard shard, Set<Ask> questions, boolean patient) {
+    private CompletableFuture<ShardServers> copies(Shard shard, Set<Question> questions, boolean patient) {
         CompletableFuture<@Nullable Server> primary = shard.primary() == null
                 ? CompletableFuture.completedFuture(null)
                 : server(shard, shard.primary(), questions, patient).thenApply(server -> server);
@@ -101,13 +102,13 @@ final class Interview {
                 .toList();
         return CompletableFuture.allOf(
                         Stream.concat(Stream.of(primary), replicas.stream()).toArray(CompletableFuture[]::new))
-                .thenApply(done -> new Copies(
+                .thenApply(done -> new ShardServers(
                         shard,
                         primary.join(),
                         replicas.stream().map(CompletableFuture::join).toList()));
     }
 
-    private CompletableFuture<Server> server(Shard shard, Node node, Set<Ask> questions, boolean patient) {
+    private CompletableFuture<Server> server(Shard shard, Node node, Set<Question> questions, boolean patient) {
         String address = node.address().toString();
         Place where = new Place(shard.name(), address, address);
         return node.reachable() || patient
@@ -115,7 +116,7 @@ final class Interview {
                 : CompletableFuture.completedFuture(asker.silent(where, node, NOT_REACHED));
     }
 
-    private CompletableFuture<Sentinel> sentinel(SentinelView view, Set<Ask> questions, boolean patient) {
+    private CompletableFuture<Sentinel> sentinel(SentinelView view, Set<Question> questions, boolean patient) {
         Place where = new Place(null, view.address().toString(), "sentinel " + view.address());
         return view.reachable() || patient
                 ? asker.sentinel(where, view, questions)

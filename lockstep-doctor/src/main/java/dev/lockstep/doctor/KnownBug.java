@@ -13,7 +13,7 @@ import java.util.function.Predicate;
  * @param sentinels whether it is one of sentinels
  * @param what happens, in one sentence
  */
-record KnownBug(Release mended, Severity severity, Predicate<Server> shows, boolean sentinels, String what) {
+record KnownBug(Release fixedIn, Severity severity, Predicate<Server> shows, boolean sentinels, String what) {
 
     private static final String TRUNCATED =
             "If it dies while it writes a transaction to its file, writes after the restart may be lost in the next one";
@@ -74,16 +74,16 @@ record KnownBug(Release mended, Severity severity, Predicate<Server> shows, bool
                     false,
                     "A replica may take itself to be in step though its full copy was broken off"));
 
-    private static KnownBug redis(String mended, Predicate<Server> shows, String what) {
-        return new KnownBug(Release.parse("Redis", mended), Severity.WARN, shows, false, what);
+    private static KnownBug redis(String fixedIn, Predicate<Server> shows, String what) {
+        return new KnownBug(Release.parse("Redis", fixedIn), Severity.WARN, shows, false, what);
     }
 
-    private static KnownBug rare(String mended, Predicate<Server> shows, String what) {
-        return new KnownBug(Release.parse("Valkey", mended), Severity.NOTE, shows, false, what);
+    private static KnownBug rare(String fixedIn, Predicate<Server> shows, String what) {
+        return new KnownBug(Release.parse("Valkey", fixedIn), Severity.NOTE, shows, false, what);
     }
 
-    private static KnownBug ofSentinels(String product, String mended, String what) {
-        return new KnownBug(Release.parse(product, mended), Severity.WARN, server -> false, true, what);
+    private static KnownBug ofSentinels(String product, String fixedIn, String what) {
+        return new KnownBug(Release.parse(product, fixedIn), Severity.WARN, server -> false, true, what);
     }
 
     private static Predicate<Server> set(String name) {
@@ -99,8 +99,8 @@ record KnownBug(Release mended, Severity severity, Predicate<Server> shows, bool
     }
 
     boolean isIn(Release release) {
-        return release.product().equals(mended.product())
-                && release.line() == mended.line()
-                && release.patch() < mended.patch();
+        return release.product().equals(fixedIn.product())
+                && release.line() == fixedIn.line()
+                && release.patch() < fixedIn.patch();
     }
 }

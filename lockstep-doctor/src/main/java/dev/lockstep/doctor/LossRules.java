@@ -1,7 +1,7 @@
 package dev.lockstep.doctor;
 
-import static dev.lockstep.doctor.Ask.INFO;
-import static dev.lockstep.doctor.Ask.SETTINGS;
+import static dev.lockstep.doctor.Question.INFO;
+import static dev.lockstep.doctor.Question.SETTINGS;
 
 import dev.lockstep.doctor.Rule.Notes;
 import dev.lockstep.topology.Deployment;
@@ -41,7 +41,7 @@ final class LossRules {
 
     private LossRules() {}
 
-    private static void lossNow(Facts facts, Notes notes) {
+    private static void lossNow(ObservedFacts facts, Notes notes) {
         facts.primaries().forEach(primary -> {
             ReplicationInfo replication = primary.node().info();
             long offset = replication == null ? 0 : replication.position().offset();
@@ -69,9 +69,9 @@ final class LossRules {
         });
     }
 
-    private static void noReplica(Facts facts, Notes notes) {
+    private static void noReplica(ObservedFacts facts, Notes notes) {
         boolean alone = facts.deployment().mode() == Deployment.Mode.STANDALONE;
-        for (Copies shard : facts.shards()) {
+        for (ShardServers shard : facts.shards()) {
             Server primary = shard.primary();
             if (primary == null || !primary.isPrimary() || !primary.attached().isEmpty()) {
                 continue;
@@ -98,11 +98,11 @@ final class LossRules {
         }
     }
 
-    private static void replicaBehind(Facts facts, Notes notes) {
+    private static void replicaBehind(ObservedFacts facts, Notes notes) {
         facts.shards().forEach(shard -> shard.replicas().forEach(replica -> replicaBehind(shard, replica, notes)));
     }
 
-    private static void replicaBehind(Copies shard, Server replica, Notes notes) {
+    private static void replicaBehind(ShardServers shard, Server replica, Notes notes) {
         ReplicationInfo info = replica.node().info();
         if (!replica.node().reachable() || info == null || info.role() == Role.PRIMARY || info.linkUp()) {
             return;
@@ -127,7 +127,7 @@ final class LossRules {
     }
 
     /** The end of a sentence about a replica that keeps asking for copies and has loaded none; empty for any other. */
-    static String failingCopies(Copies shard, Server replica) {
+    static String failingCopies(ShardServers shard, Server replica) {
         Server primary = shard.primary();
         ReplicationInfo leads = primary == null ? null : primary.node().info();
         if (leads == null) {
@@ -140,9 +140,9 @@ final class LossRules {
                 : "";
     }
 
-    private static void emptyRestart(Facts facts, Notes notes) {
+    private static void emptyRestart(ObservedFacts facts, Notes notes) {
         facts.primaries()
-                .filter(primary -> !primary.attached().isEmpty() && Targets.keepsNothing(primary))
+                .filter(primary -> !primary.attached().isEmpty() && TargetSettings.keepsNothing(primary))
                 .forEach(primary -> {
                     String supervisor = primary.info().text("process_supervised");
                     boolean restarted = primary.info().is("process_id", "1")
@@ -152,7 +152,7 @@ final class LossRules {
                     String matters = "If it is restarted before a replica has taken over, it comes back empty, and its"
                             + " replicas empty themselves after it";
                     String cure = "This needs room on the disks, and a fork of each server:\n"
-                            + facts.targets(primary).set(Targets.APPENDS);
+                            + facts.targets(primary).set(TargetSettings.APPENDS);
                     if (restarted) {
                         notes.error(primary.where(), seen, matters, cure);
                     } else {
@@ -161,7 +161,7 @@ final class LossRules {
                 });
     }
 
-    private static void noFence(Facts facts, Notes notes) {
+    private static void noFence(ObservedFacts facts, Notes notes) {
         facts.primaries()
                 .filter(primary ->
                         !primary.attached().isEmpty() && primary.settings().number("min-replicas-to-write", 0) == 0)
@@ -173,11 +173,11 @@ final class LossRules {
                         new Cure()
                                 .choice(
                                         "To refuse all writes whenever no replica is there",
-                                        primary.set(Targets.NEEDED_REPLICAS, "1"))
+                                        primary.set(TargetSettings.NEEDED_REPLICAS, "1"))
                                 .toString()));
     }
 
-    private static void backlogSmall(Facts facts, Notes notes) {
+    private static void backlogSmall(ObservedFacts facts, Notes notes) {
         facts.primaries().forEach(primary -> {
             long backlog = primary.settings().number("repl-backlog-size", Long.MAX_VALUE);
             if (backlog / ABSENCE_SECONDS < primary.written()) {
@@ -198,7 +198,7 @@ final class LossRules {
     /** A backlog counts towards maxmemory, so a larger one alone could make the server evict keys or refuse writes. */
     private static String moreBacklog(Server primary, long present, long wanted) {
         String larger = primary.set("repl-backlog-size", Server.megabytes(wanted));
-        long limit = Targets.limit(primary);
+        long limit = TargetSettings.limit(primary);
         return limit == Long.MAX_VALUE
                 ? "This takes " + Server.bytes(wanted) + " of memory:\n" + larger
                 : new Cure()
@@ -209,7 +209,7 @@ final class LossRules {
                         .toString();
     }
 
-    private static void replicaBufferSmall(Facts facts, Notes notes) {
+    private static void replicaBufferSmall(ObservedFacts facts, Notes notes) {
         facts.primaries().forEach(primary -> {
             Matcher limit = BUFFER.matcher(primary.settings().text("client-output-buffer-limit") + " ");
             long bytes = limit.find() ? Long.parseLong(limit.group(1)) : 0;
@@ -230,7 +230,7 @@ final class LossRules {
         });
     }
 
-    private static void replicationTimeoutShort(Facts facts, Notes notes) {
+    private static void replicationTimeoutShort(ObservedFacts facts, Notes notes) {
         facts.servers().forEach(server -> {
             long timeout = server.settings().number("repl-timeout", Long.MAX_VALUE);
             long ping = server.settings().number("repl-ping-replica-period", 0);
@@ -238,7 +238,7 @@ final class LossRules {
                 notes.error(
                         server.where(),
                         "repl-timeout is " + timeout + " s, and replicas are pinged every " + ping + " s",
-                        "Whenever nothing is written for that long, replicas time out and have to" + " reconnect",
+                        "Whenever nothing is written for that long, replicas time out and have to reconnect",
                         server.set("repl-timeout", String.valueOf(Math.max(60, 3 * ping))));
             }
         });

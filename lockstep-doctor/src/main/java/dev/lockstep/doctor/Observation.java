@@ -67,7 +67,7 @@ public final class Observation implements AutoCloseable {
 
     /** What is known now. The first time it waits, not long, until everybody was asked. */
     public Snapshot snapshot() {
-        Facts facts = look(Rule.present(), false);
+        ObservedFacts facts = look(Rule.present(), false);
         return snapshot(facts, Rule.findings(Rule.present(), facts));
     }
 
@@ -76,7 +76,7 @@ public final class Observation implements AutoCloseable {
      * a second before, too.
      */
     public Snapshot settledSnapshot() {
-        Facts first = look(Rule.present(), false);
+        ObservedFacts first = look(Rule.present(), false);
         if (Rule.findings(Rule.present(), first).isEmpty() && mayMissAReplica(first)) {
             pause(SECOND_LOOK_MILLIS);
             first = look(Rule.present(), false);
@@ -85,14 +85,14 @@ public final class Observation implements AutoCloseable {
             return snapshot(first, List.of());
         }
         pause(SECOND_LOOK_MILLIS);
-        Facts now = look(Rule.present(), false);
+        ObservedFacts now = look(Rule.present(), false);
         return snapshot(now, Rule.lasting(Rule.present(), now, first));
     }
 
     /** Between two failing copies a replica is in no list of its primary, and without sentinels nobody else remembers it. */
-    private boolean mayMissAReplica(Facts facts) {
+    private boolean mayMissAReplica(ObservedFacts facts) {
         return deployment.mode() == Deployment.Mode.STANDALONE
-                && facts.shards().stream().anyMatch(Copies::repeatsFullCopies);
+                && facts.shards().stream().anyMatch(ShardServers::repeatsFullCopies);
     }
 
     /** All that is wrong with the deployment, now and as it is set up. */
@@ -105,13 +105,13 @@ public final class Observation implements AutoCloseable {
             }
             // Those that are there are examined all the same; a finding says why there is none
         }
-        Facts first = look(Rule.present(), true);
+        ObservedFacts first = look(Rule.present(), true);
         pause(SECOND_LOOK_MILLIS);
-        Facts now = look(Rule.all(), true);
+        ObservedFacts now = look(Rule.all(), true);
         return Report.of(now, Rule.lasting(Rule.all(), now, first));
     }
 
-    private static Snapshot snapshot(Facts facts, List<Finding> findings) {
+    private static Snapshot snapshot(ObservedFacts facts, List<Finding> findings) {
         return new Snapshot(
                 Instant.now(),
                 facts.topology(),
@@ -121,7 +121,7 @@ public final class Observation implements AutoCloseable {
                         .toList());
     }
 
-    private Facts look(List<Rule> rules, boolean patient) {
+    private ObservedFacts look(List<Rule> rules, boolean patient) {
         awaitAnswers();
         return interview.facts(Rule.needs(rules), patient, System.nanoTime());
     }

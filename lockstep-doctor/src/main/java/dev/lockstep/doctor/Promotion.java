@@ -12,7 +12,7 @@ final class Promotion {
     private Promotion() {}
 
     /** Lines that tell servers an address are not run as they are where that address is only the doctor's own way there. */
-    static String addressed(Facts facts, String lines) {
+    static String addressed(ObservedFacts facts, String lines) {
         return !facts.isTranslated()
                 ? lines
                 : new Cure()
@@ -33,7 +33,7 @@ final class Promotion {
      * <p>It is the message by which sentinels tell each other of a failover. SENTINEL REMOVE and MONITOR would do as well, but
      * they drop the group's settings, among them a password that no sentinel tells.
      */
-    static String announce(Facts facts, NodeAddress primary) {
+    static String announce(ObservedFacts facts, NodeAddress primary) {
         List<Sentinel> all = facts.sentinels().stream()
                 .filter(sentinel -> !sentinel.info().text("run_id").isEmpty())
                 .toList();
@@ -51,7 +51,8 @@ final class Promotion {
                 .collect(Collectors.joining("\n"));
     }
 
-    private static String hello(Facts facts, Sentinel sender, Sentinel receiver, NodeAddress primary, long epoch) {
+    private static String hello(
+            ObservedFacts facts, Sentinel sender, Sentinel receiver, NodeAddress primary, long epoch) {
         String message = String.join(
                 ",",
                 sender.address().host(),

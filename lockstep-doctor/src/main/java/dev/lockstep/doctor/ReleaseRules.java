@@ -1,7 +1,7 @@
 package dev.lockstep.doctor;
 
-import static dev.lockstep.doctor.Ask.INFO;
-import static dev.lockstep.doctor.Ask.SETTINGS;
+import static dev.lockstep.doctor.Question.INFO;
+import static dev.lockstep.doctor.Question.SETTINGS;
 
 import dev.lockstep.doctor.Rule.Notes;
 import java.util.Comparator;
@@ -22,8 +22,8 @@ final class ReleaseRules {
 
     private ReleaseRules() {}
 
-    private static void differ(Facts facts, Notes notes) {
-        for (Copies shard : facts.shards()) {
+    private static void differ(ObservedFacts facts, Notes notes) {
+        for (ShardServers shard : facts.shards()) {
             for (Server server : shard.all().toList()) {
                 shard.all()
                         .filter(other -> !release(server).canFollow(release(other)))
@@ -49,21 +49,21 @@ final class ReleaseRules {
         return Release.of(server.info());
     }
 
-    private static void knownBugs(Facts facts, Notes notes) {
+    private static void knownBugs(ObservedFacts facts, Notes notes) {
         Map<Release, Set<Place>> places = new LinkedHashMap<>();
         Map<Release, Set<KnownBug>> bugs = new LinkedHashMap<>();
         for (KnownBug bug : KnownBug.ALL) {
-            concerned(bug, facts).filter(told -> bug.isIn(told.release())).forEach(told -> {
-                places.computeIfAbsent(told.release(), release -> new LinkedHashSet<>())
-                        .add(told.where());
-                bugs.computeIfAbsent(told.release(), release -> new LinkedHashSet<>())
+            concerned(bug, facts).filter(each -> bug.isIn(each.release())).forEach(each -> {
+                places.computeIfAbsent(each.release(), release -> new LinkedHashSet<>())
+                        .add(each.where());
+                bugs.computeIfAbsent(each.release(), release -> new LinkedHashSet<>())
                         .add(bug);
             });
         }
         places.forEach((release, where) -> {
             Set<KnownBug> its = bugs.getOrDefault(release, Set.of());
-            Release mended =
-                    its.stream().map(KnownBug::mended).max(Release.BY_PATCH).orElse(release);
+            Release fixedIn =
+                    its.stream().map(KnownBug::fixedIn).max(Release.BY_PATCH).orElse(release);
             notes.add(
                     its.stream()
                             .map(KnownBug::severity)
@@ -74,16 +74,16 @@ final class ReleaseRules {
                             + (where.size() == 1 ? " runs " : " run ")
                             + release,
                     its.stream().map(KnownBug::what).collect(Collectors.joining(". ")),
-                    "Update to " + mended + " or later: replicas first, the primary last");
+                    "Update to " + fixedIn + " or later: replicas first, the primary last");
         });
     }
 
     /** A server and what it runs. */
-    private record Told(Place where, Release release) {}
+    private record Running(Place where, Release release) {}
 
-    private static Stream<Told> concerned(KnownBug bug, Facts facts) {
+    private static Stream<Running> concerned(KnownBug bug, ObservedFacts facts) {
         return bug.sentinels()
-                ? facts.sentinels().stream().map(sentinel -> new Told(sentinel.where(), Release.of(sentinel.info())))
-                : facts.servers().filter(bug.shows()).map(server -> new Told(server.where(), release(server)));
+                ? facts.sentinels().stream().map(sentinel -> new Running(sentinel.where(), Release.of(sentinel.info())))
+                : facts.servers().filter(bug.shows()).map(server -> new Running(server.where(), release(server)));
     }
 }

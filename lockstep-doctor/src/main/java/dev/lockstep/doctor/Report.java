@@ -14,21 +14,21 @@ import java.util.stream.Stream;
  */
 public record Report(String deployment, int servers, List<Finding> findings, List<NotChecked> notChecked) {
 
-    static Report of(Facts facts, List<Finding> findings) {
+    static Report of(ObservedFacts facts, List<Finding> findings) {
         // Whoever is down has a finding of its own
-        List<Told> told = Stream.concat(
+        List<Answers> told = Stream.concat(
                         facts.servers()
                                 .filter(server -> server.node().reachable()
-                                        || !server.told().isNothing())
-                                .map(Server::told),
+                                        || !server.answers().isNothing())
+                                .map(Server::answers),
                         facts.sentinels().stream()
                                 .filter(sentinel -> sentinel.view().reachable()
-                                        || !sentinel.told().isNothing())
-                                .map(Sentinel::told))
+                                        || !sentinel.answers().isNothing())
+                                .map(Sentinel::answers))
                 .toList();
         List<NotChecked> notChecked = new ArrayList<>();
         for (Rule rule : Rule.all()) {
-            for (Told each : told) {
+            for (Answers each : told) {
                 each.refused().entrySet().stream()
                         .filter(refusal -> rule.needs().contains(refusal.getKey()))
                         .findFirst()

@@ -37,7 +37,7 @@ enum Rights {
     }
 
     /** The same cure, with lines that another user can run unless the doctor's own is known to do. */
-    static String forAdmin(Facts facts, String cure) {
+    static String forAdmin(ObservedFacts facts, String cure) {
         Deployment deployment = facts.deployment();
         boolean needed = facts.servers().anyMatch(server -> server.rights() == LOOKS)
                 || (deployment.username() != null && facts.servers().allMatch(server -> server.rights() == UNKNOWN));

@@ -17,23 +17,23 @@ import java.util.stream.Stream;
  * @param settles whether it is only worth knowing where a server of the shard has just been started: that one may be on its way
  * @param needs what servers must have answered; those that did not are left out. With no needs, everybody is there
  */
-record Rule(String code, boolean passing, boolean settles, Set<Ask> needs, Look look) {
+record Rule(String code, boolean passing, boolean settles, Set<Question> needs, Look look) {
 
     private static final Set<String> OF_A_FAILING_COPY = Set.of("replica-down", "replica-behind");
 
     /** Compares the facts with what is safe, and notes what is not. */
     @FunctionalInterface
     interface Look {
-        void at(Facts facts, Notes notes);
+        void at(ObservedFacts facts, Notes notes);
     }
 
     /** About how a deployment is set up. */
-    static Rule of(String code, Set<Ask> needs, Look look) {
+    static Rule of(String code, Set<Question> needs, Look look) {
         return new Rule(code, false, false, needs, look);
     }
 
     /** About what is wrong at present. */
-    static Rule now(String code, Set<Ask> needs, Look look) {
+    static Rule now(String code, Set<Question> needs, Look look) {
         return new Rule(code, true, false, needs, look);
     }
 
@@ -62,14 +62,14 @@ record Rule(String code, boolean passing, boolean settles, Set<Ask> needs, Look 
     }
 
     /** All that these rules need to know. */
-    static Set<Ask> needs(List<Rule> rules) {
-        Set<Ask> needs = EnumSet.noneOf(Ask.class);
+    static Set<Question> needs(List<Rule> rules) {
+        Set<Question> needs = EnumSet.noneOf(Question.class);
         rules.forEach(rule -> needs.addAll(rule.needs));
         return needs;
     }
 
     /** What rules find, the worst first. */
-    static List<Finding> findings(List<Rule> rules, Facts facts) {
+    static List<Finding> findings(List<Rule> rules, ObservedFacts facts) {
         return ordered(rules.stream().flatMap(rule -> rule.findings(facts).stream()));
     }
 
@@ -77,8 +77,8 @@ record Rule(String code, boolean passing, boolean settles, Set<Ask> needs, Look 
      * The same without what passes by itself, such as an answer that comes late. The findings about a replica count as one:
      * a replica whose full copy fails again and again is silent at one moment, and without a link at the next.
      */
-    static List<Finding> lasting(List<Rule> rules, Facts facts, Facts before) {
-        Facts since = facts.since(before);
+    static List<Finding> lasting(List<Rule> rules, ObservedFacts facts, ObservedFacts before) {
+        ObservedFacts since = facts.since(before);
         List<Finding> earlier = findings(present(), before);
         return ordered(rules.stream()
                 .flatMap(rule -> rule.findings(since).stream()
@@ -98,7 +98,7 @@ record Rule(String code, boolean passing, boolean settles, Set<Ask> needs, Look 
                 .toList();
     }
 
-    private List<Finding> findings(Facts facts) {
+    private List<Finding> findings(ObservedFacts facts) {
         List<Finding> findings = new ArrayList<>();
         look.at(facts.answering(needs), new Notes(code, findings));
         if (settles) {
@@ -107,10 +107,10 @@ record Rule(String code, boolean passing, boolean settles, Set<Ask> needs, Look 
         return findings;
     }
 
-    private static boolean isOnItsWay(Finding finding, Facts facts) {
+    private static boolean isOnItsWay(Finding finding, ObservedFacts facts) {
         return facts.shards().stream()
                 .filter(shard -> shard.name().equals(finding.shard()))
-                .flatMap(Copies::all)
+                .flatMap(ShardServers::all)
                 .anyMatch(Server::isNew);
     }
 

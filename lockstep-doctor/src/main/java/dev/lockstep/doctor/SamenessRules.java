@@ -1,9 +1,9 @@
 package dev.lockstep.doctor;
 
-import static dev.lockstep.doctor.Ask.FUNCTIONS;
-import static dev.lockstep.doctor.Ask.INFO;
-import static dev.lockstep.doctor.Ask.SETTINGS;
-import static dev.lockstep.doctor.Ask.USERS;
+import static dev.lockstep.doctor.Question.FUNCTIONS;
+import static dev.lockstep.doctor.Question.INFO;
+import static dev.lockstep.doctor.Question.SETTINGS;
+import static dev.lockstep.doctor.Question.USERS;
 
 import dev.lockstep.doctor.Rule.Notes;
 import dev.lockstep.topology.Equipment;
@@ -35,8 +35,8 @@ final class SamenessRules {
     private SamenessRules() {}
 
     /** Each copy may be the next primary, and all others must then be let in there. */
-    private static void passwords(Facts facts, Notes notes) {
-        for (Copies shard : facts.shards()) {
+    private static void passwords(ObservedFacts facts, Notes notes) {
+        for (ShardServers shard : facts.shards()) {
             Trials.Logins logins = facts.tried().logins().getOrDefault(shard.name(), Trials.Logins.FINE);
             String cure = letIn(shard, logins.fixes());
             shard.all()
@@ -49,7 +49,7 @@ final class SamenessRules {
         }
     }
 
-    private static String letIn(Copies shard, List<Fix> fixes) {
+    private static String letIn(ShardServers shard, List<Fix> fixes) {
         Cure cure = new Cure();
         if (fixes.stream().anyMatch(fix -> fix.kind() == Fix.Kind.USERS)) {
             cure.then("After this, every user that can log in at the primary can log in at its replicas:");
@@ -79,8 +79,8 @@ final class SamenessRules {
                 .toString();
     }
 
-    private static void eachReplica(Facts facts, BiConsumer<Server, Server> withItsPrimary) {
-        for (Copies shard : facts.shards()) {
+    private static void eachReplica(ObservedFacts facts, BiConsumer<Server, Server> withItsPrimary) {
+        for (ShardServers shard : facts.shards()) {
             Server primary = shard.primary();
             if (primary != null) {
                 shard.replicas().forEach(replica -> withItsPrimary.accept(primary, replica));
@@ -88,7 +88,7 @@ final class SamenessRules {
         }
     }
 
-    private static void users(Facts facts, Notes notes) {
+    private static void users(ObservedFacts facts, Notes notes) {
         eachReplica(facts, (primary, replica) -> {
             List<String> out = primary.equipment().usersLockedOutAt(replica.equipment());
             if (!out.isEmpty()) {
@@ -119,7 +119,7 @@ final class SamenessRules {
         return cure.toString();
     }
 
-    private static void modules(Facts facts, Notes notes) {
+    private static void modules(ObservedFacts facts, Notes notes) {
         eachReplica(facts, (primary, replica) -> {
             List<String> missing = primary.equipment().modulesMissingAt(replica.equipment());
             if (!missing.isEmpty()) {
@@ -133,7 +133,7 @@ final class SamenessRules {
     }
 
     /** Replicas get the functions of their primary, but the shards of a cluster tell each other nothing. */
-    private static void functions(Facts facts, Notes notes) {
+    private static void functions(ObservedFacts facts, Notes notes) {
         List<Server> primaries = facts.shards().stream()
                 .flatMap(shard -> shard.all().limit(1))
                 .filter(Server::isPrimary)
@@ -167,23 +167,23 @@ final class SamenessRules {
         });
     }
 
-    private static void memory(Facts facts, Notes notes) {
-        for (Copies shard : facts.shards()) {
-            long most = shard.all().mapToLong(Targets::limit).max().orElse(0);
+    private static void memory(ObservedFacts facts, Notes notes) {
+        for (ShardServers shard : facts.shards()) {
+            long most = shard.all().mapToLong(TargetSettings::limit).max().orElse(0);
             shard.all()
-                    .filter(server -> Targets.limit(server) < most)
+                    .filter(server -> TargetSettings.limit(server) < most)
                     .forEach(server -> notes.warn(
                             server.where(),
                             "its maxmemory is " + server.settings().text("maxmemory") + " bytes, less than others of "
                                     + shard.name() + " have",
                             "When it becomes the primary, it evicts keys or refuses writes that fitted before",
-                            new Targets(shard).moreMemory()));
+                            new TargetSettings(shard).moreMemory()));
         }
     }
 
-    private static void settings(Facts facts, Notes notes) {
-        for (Copies shard : facts.shards()) {
-            Targets targets = new Targets(shard);
+    private static void settings(ObservedFacts facts, Notes notes) {
+        for (ShardServers shard : facts.shards()) {
+            TargetSettings targets = new TargetSettings(shard);
             List<String> differing = new ArrayList<>();
             Cure cure = new Cure();
             for (String name : Equipment.SETTINGS) {
@@ -208,7 +208,7 @@ final class SamenessRules {
         }
     }
 
-    private static String atStart(Copies shard, Targets targets) {
+    private static String atStart(ShardServers shard, TargetSettings targets) {
         return shard.all()
                 .filter(server -> !server.settings().is(AT_START, targets.of(AT_START, server)))
                 .map(server -> "In the file of " + server.where() + ", before a restart: " + AT_START + " "

@@ -19,13 +19,13 @@ record Sentinel(
         SentinelView view,
         @Nullable NodeAddress named,
         RedisCli cli,
-        Told told,
+        Answers answers,
         Fields info,
         Fields group,
         String noQuorum) {
 
     Place where() {
-        return told.where();
+        return answers.where();
     }
 
     NodeAddress address() {

@@ -1,8 +1,8 @@
 package dev.lockstep.doctor;
 
-import static dev.lockstep.doctor.Ask.GROUP;
-import static dev.lockstep.doctor.Ask.INFO;
-import static dev.lockstep.doctor.Ask.VOTE;
+import static dev.lockstep.doctor.Question.GROUP;
+import static dev.lockstep.doctor.Question.INFO;
+import static dev.lockstep.doctor.Question.VOTE;
 
 import dev.lockstep.doctor.Rule.Notes;
 import dev.lockstep.topology.Electorate;
@@ -41,7 +41,7 @@ final class SentinelRules {
     private SentinelRules() {}
 
     /** What to do about sentinels that are missed. */
-    private static String missed(Facts facts) {
+    private static String missed(ObservedFacts facts) {
         Electorate electorate = facts.electorate();
         Cure cure = new Cure()
                 .then(
@@ -77,7 +77,7 @@ final class SentinelRules {
     }
 
     /** One sentinel that could get a failover agreed upon is enough: it has asked the others. */
-    private static void noQuorum(Facts facts, Notes notes) {
+    private static void noQuorum(ObservedFacts facts, Notes notes) {
         if (facts.sentinels().stream().noneMatch(sentinel -> sentinel.noQuorum().isEmpty())) {
             facts.sentinels().stream()
                     .findFirst()
@@ -90,7 +90,7 @@ final class SentinelRules {
         }
     }
 
-    private static void down(Facts facts, Notes notes) {
+    private static void down(ObservedFacts facts, Notes notes) {
         facts.sentinels().stream()
                 .filter(sentinel -> !sentinel.view().reachable())
                 .forEach(sentinel -> notes.warn(
@@ -100,8 +100,8 @@ final class SentinelRules {
                         "Start it, or see why it is not reached from here"));
     }
 
-    private static void differs(Facts facts, Notes notes) {
-        for (Copies shard : facts.shards()) {
+    private static void differs(ObservedFacts facts, Notes notes) {
+        for (ShardServers shard : facts.shards()) {
             Server primary = shard.primary();
             facts.sentinels().stream()
                     .filter(sentinel -> primary != null
@@ -119,7 +119,7 @@ final class SentinelRules {
     }
 
     /** A sentinel that has only been disconnected for a moment, as after every failover, has none yet. */
-    private static void doubts(Facts facts, Notes notes) {
+    private static void doubts(ObservedFacts facts, Notes notes) {
         facts.sentinels().stream()
                 .filter(sentinel ->
                         sentinel.view().reachable() && sentinel.view().flags().contains("_down"))
@@ -132,7 +132,7 @@ final class SentinelRules {
     }
 
     /** Those that came back as somebody else, so that nobody can bring back who they were. */
-    private static void deadSentinels(Facts facts, Notes notes) {
+    private static void deadSentinels(ObservedFacts facts, Notes notes) {
         Electorate electorate = facts.electorate();
         if (electorate.answering() > 0 && electorate.replaced() > 0) {
             notes.warn(
@@ -144,7 +144,7 @@ final class SentinelRules {
     }
 
     /** SENTINEL CKQUORUM counts such a sentinel, since it answers pings. */
-    private static void cannotVote(Facts facts, Notes notes) {
+    private static void cannotVote(ObservedFacts facts, Notes notes) {
         for (Sentinel sentinel : facts.sentinels()) {
             String user = facts.tried().withoutVote().get(sentinel.address());
             if (user != null) {
@@ -161,7 +161,7 @@ final class SentinelRules {
     }
 
     /** A sentinel tells this only when it writes, and the doctor changes no file. */
-    private static void file(Facts facts, Notes notes) {
+    private static void file(ObservedFacts facts, Notes notes) {
         String lines = facts.sentinels().stream()
                 .filter(sentinel -> sentinel.view().reachable())
                 .map(sentinel -> facts.cli().atSentinel(sentinel.address(), "SENTINEL FLUSHCONFIG"))
@@ -176,7 +176,7 @@ final class SentinelRules {
         }
     }
 
-    private static void fewSentinels(Facts facts, Notes notes) {
+    private static void fewSentinels(ObservedFacts facts, Notes notes) {
         int number = facts.sentinels().size();
         if (number > 0 && number < ENOUGH) {
             notes.warn(
@@ -187,7 +187,7 @@ final class SentinelRules {
         }
     }
 
-    private static void settingsDiffer(Facts facts, Notes notes) {
+    private static void settingsDiffer(ObservedFacts facts, Notes notes) {
         for (String name : List.of("quorum", DOWN_AFTER, "failover-timeout")) {
             List<String> different = facts.sentinels().stream()
                     .map(sentinel -> sentinel.group().text(name))
@@ -209,7 +209,7 @@ final class SentinelRules {
     }
 
     /** What most sentinels have, unless that is a finding, too. Two rules take it from here, so that their cures agree. */
-    private static String target(Facts facts, String name) {
+    private static String target(ObservedFacts facts, String name) {
         long[] values = facts.sentinels().stream()
                 .mapToLong(sentinel -> sentinel.group().number(name, 0))
                 .sorted()
@@ -219,7 +219,7 @@ final class SentinelRules {
         return Long.toString(unfit ? USUAL_MILLIS : median);
     }
 
-    private static void downAfter(Facts facts, Notes notes) {
+    private static void downAfter(ObservedFacts facts, Notes notes) {
         for (Sentinel sentinel : facts.sentinels()) {
             long millis = sentinel.group().number(DOWN_AFTER, USUAL_MILLIS);
             String seen = "down-after-milliseconds is " + millis;
@@ -228,7 +228,7 @@ final class SentinelRules {
                 notes.warn(
                         sentinel.where(),
                         seen,
-                        "When the primary dies, no replica takes over for that long, and all writes wait" + " or fail",
+                        "When the primary dies, no replica takes over for that long, and all writes wait or fail",
                         cure);
             } else if (millis <= SLOW_TO_CONNECT_MILLIS) {
                 notes.warn(
@@ -242,7 +242,7 @@ final class SentinelRules {
         }
     }
 
-    private static void tilt(Facts facts, Notes notes) {
+    private static void tilt(ObservedFacts facts, Notes notes) {
         facts.sentinels().stream()
                 .filter(sentinel -> sentinel.info().is("sentinel_tilt", "1"))
                 .forEach(sentinel -> notes.warn(
@@ -252,7 +252,7 @@ final class SentinelRules {
                         "Look for a machine that is suspended or overloaded, or whose clock is set in steps"));
     }
 
-    private static void loopbackPrimary(Facts facts, Notes notes) {
+    private static void loopbackPrimary(ObservedFacts facts, Notes notes) {
         facts.sentinels().stream()
                 .filter(sentinel -> !sentinel.address().isLoopback()
                         && sentinel.group().values().containsKey("ip")

@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
 record Server(
         Node node,
         RedisCli cli,
-        Told told,
+        Answers answers,
         Fields info,
         Fields settings,
         Equipment equipment,
@@ -45,7 +45,7 @@ record Server(
     private static final long NEW_SECONDS = 20;
 
     /** One that answers nothing. */
-    static Server silent(Node node, RedisCli cli, Told nothing) {
+    static Server silent(Node node, RedisCli cli, Answers nothing) {
         Equipment none = new Equipment(List.of(), "");
         return new Server(
                 node,
@@ -73,7 +73,7 @@ record Server(
         return new Server(
                 node,
                 cli,
-                told,
+                answers,
                 info,
                 settings,
                 equipment,
@@ -87,7 +87,7 @@ record Server(
     }
 
     Place where() {
-        return told.where();
+        return answers.where();
     }
 
     NodeAddress address() {

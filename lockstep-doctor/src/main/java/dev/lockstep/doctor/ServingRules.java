@@ -1,8 +1,8 @@
 package dev.lockstep.doctor;
 
-import static dev.lockstep.doctor.Ask.CLOCK;
-import static dev.lockstep.doctor.Ask.INFO;
-import static dev.lockstep.doctor.Ask.SETTINGS;
+import static dev.lockstep.doctor.Question.CLOCK;
+import static dev.lockstep.doctor.Question.INFO;
+import static dev.lockstep.doctor.Question.SETTINGS;
 
 import dev.lockstep.doctor.Rule.Notes;
 import dev.lockstep.topology.Deployment;
@@ -34,11 +34,11 @@ final class ServingRules {
 
     private ServingRules() {}
 
-    private static void noPrimary(Facts facts, Notes notes) {
+    private static void noPrimary(ObservedFacts facts, Notes notes) {
         String matters = "No application can write, and most cannot read";
         if (!facts.problem().isEmpty()) {
             String cures = facts.shards().stream()
-                    .flatMap(shard -> Silence.ofPrimary(facts, shard).stream())
+                    .flatMap(shard -> OutageCures.ofPrimary(facts, shard).stream())
                     .collect(Collectors.joining("\n"));
             notes.error(
                     Place.DEPLOYMENT,
@@ -47,7 +47,7 @@ final class ServingRules {
                     cures.isEmpty() ? "Fix what is named here; other findings may say why" : cures);
             return;
         }
-        for (Copies shard : facts.shards()) {
+        for (ShardServers shard : facts.shards()) {
             Server primary = shard.primary();
             if (primary != null && primary.node().reachable()) {
                 continue;
@@ -67,12 +67,12 @@ final class ServingRules {
                     primary == null ? shard.where() : primary.where(),
                     "no primary answers" + whose + why,
                     empty ? "No key is concerned" : matters,
-                    Silence.ofPrimary(facts, shard)
+                    OutageCures.ofPrimary(facts, shard)
                             .orElse("Start it, or see why no replica takes over: the other findings may say it"));
         }
     }
 
-    private static void writesRefused(Facts facts, Notes notes) {
+    private static void writesRefused(ObservedFacts facts, Notes notes) {
         facts.shards().stream()
                 .flatMap(shard -> Stream.ofNullable(shard.primary()))
                 .forEach(primary -> {
@@ -86,8 +86,8 @@ final class ServingRules {
                 });
     }
 
-    private static void replicaDown(Facts facts, Notes notes) {
-        for (Copies shard : facts.shards()) {
+    private static void replicaDown(ObservedFacts facts, Notes notes) {
+        for (ShardServers shard : facts.shards()) {
             shard.replicas().stream()
                     .filter(replica -> !replica.node().reachable())
                     .forEach(replica -> {
@@ -103,7 +103,7 @@ final class ServingRules {
                                         : "It can neither serve nor take over",
                                 well
                                         ? "Have it announce an address that all clients reach"
-                                        : Silence.whileItRuns(replica)
+                                        : OutageCures.whileItRuns(replica)
                                                 .orElse(
                                                         "Start it, or see why it is not reached from here. If it runs, its log says why"));
                     });
@@ -115,7 +115,7 @@ final class ServingRules {
         return Node.NOT_ASKED.equals(problem) ? " has not answered yet" : " does not answer: " + problem;
     }
 
-    private static void saveFailed(Facts facts, Notes notes) {
+    private static void saveFailed(ObservedFacts facts, Notes notes) {
         facts.servers().forEach(server -> {
             List<String> unsaved = facts.writeCheck(server).unsaved();
             if (!unsaved.isEmpty()) {
@@ -129,7 +129,7 @@ final class ServingRules {
         });
     }
 
-    private static void memoryFull(Facts facts, Notes notes) {
+    private static void memoryFull(ObservedFacts facts, Notes notes) {
         facts.primaries().forEach(primary -> {
             WriteCheck check = facts.writeCheck(primary);
             if (check.isNearlyFull() && check.used() <= check.most()) {
@@ -143,7 +143,7 @@ final class ServingRules {
         });
     }
 
-    private static void nothingToEvict(Facts facts, Notes notes) {
+    private static void nothingToEvict(ObservedFacts facts, Notes notes) {
         facts.primaries()
                 .filter(primary -> primary.settings().number("maxmemory", 0) > 0
                         && primary.settings().text("maxmemory-policy").startsWith("volatile-"))
@@ -161,7 +161,7 @@ final class ServingRules {
                                 .toString()));
     }
 
-    private static void clientsFull(Facts facts, Notes notes) {
+    private static void clientsFull(ObservedFacts facts, Notes notes) {
         facts.servers().forEach(server -> {
             long most = server.settings().number("maxclients", Long.MAX_VALUE);
             long now = server.info().number("connected_clients", 0);
@@ -177,18 +177,18 @@ final class ServingRules {
     }
 
     /** The doctor needs two connections. With only one free, the server is reachable, and answers none of the doctor's questions. */
-    private static void lastConnectionTaken(Facts facts, Notes notes) {
+    private static void lastConnectionTaken(ObservedFacts facts, Notes notes) {
         facts.servers()
                 .filter(server -> server.node().reachable()
-                        && server.told().refused().values().stream().anyMatch(Silence::isFull))
+                        && server.answers().refused().values().stream().anyMatch(OutageCures::isFull))
                 .forEach(server -> notes.error(
                         server.where(),
                         "It refuses further connections: max number of clients reached",
                         "Neither applications, nor replicas, nor sentinels can open a new connection",
-                        Silence.withoutFreeConnection(server)));
+                        OutageCures.withoutFreeConnection(server)));
     }
 
-    private static void openToAll(Facts facts, Notes notes) {
+    private static void openToAll(ObservedFacts facts, Notes notes) {
         facts.servers()
                 .filter(server -> facts.tried().open().contains(server.address())
                         && !server.address().isLoopback())
@@ -199,7 +199,7 @@ final class ServingRules {
                         "Give all servers the same requirepass and masterauth, and bind them to an inner network"));
     }
 
-    private static void clocksApart(Facts facts, Notes notes) {
+    private static void clocksApart(ObservedFacts facts, Notes notes) {
         List<Server> byClock =
                 facts.servers().sorted(Comparator.comparing(Server::clockAhead)).toList();
         if (byClock.isEmpty()) {

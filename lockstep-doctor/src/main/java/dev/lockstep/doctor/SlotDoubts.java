@@ -50,10 +50,6 @@ record SlotDoubts(Map<String, BitSet> open, Map<String, BitSet> disputed) {
         return usual;
     }
 
-    boolean isEmpty() {
-        return open.isEmpty() && disputed.isEmpty();
-    }
-
     /** Only what was so before, too. */
     SlotDoubts since(SlotDoubts before) {
         return new SlotDoubts(common(open, before.open), common(disputed, before.disputed));

@@ -1,6 +1,6 @@
 package dev.lockstep.doctor;
 
-import static dev.lockstep.doctor.Ask.SETTINGS;
+import static dev.lockstep.doctor.Question.SETTINGS;
 
 import dev.lockstep.doctor.Rule.Notes;
 import dev.lockstep.topology.Deployment;
@@ -18,7 +18,7 @@ final class TlsRules {
 
     private TlsRules() {}
 
-    private static void certificateEnds(Facts facts, Notes notes) {
+    private static void certificateEnds(ObservedFacts facts, Notes notes) {
         facts.certificates().forEach((address, life) -> {
             Place where = where(facts, address);
             String cure = "Renew it, and have the server read it, which interrupts no client: CONFIG SET"
@@ -41,22 +41,22 @@ final class TlsRules {
         });
     }
 
-    private static Place where(Facts facts, NodeAddress address) {
-        return facts.told()
-                .map(Told::where)
+    private static Place where(ObservedFacts facts, NodeAddress address) {
+        return facts.answers()
+                .map(Answers::where)
                 .filter(place -> address.toString().equals(place.server()))
                 .findFirst()
                 .orElseGet(() -> new Place(null, address.toString(), address.toString()));
     }
 
     /** Nobody listens on the wire where there is none. */
-    private static void replicationInClear(Facts facts, Notes notes) {
+    private static void replicationInClear(ObservedFacts facts, Notes notes) {
         boolean cluster = facts.deployment().mode() == Deployment.Mode.CLUSTER;
         String setting = cluster ? "tls-cluster" : "tls-replication";
         if (facts.deployment().tls() == null) {
             return;
         }
-        for (Copies shard : facts.shards()) {
+        for (ShardServers shard : facts.shards()) {
             List<Server> clear = shard.all()
                     .filter(server -> !server.address().isLoopback()
                             && (cluster || !server.isPrimary())
@@ -69,7 +69,7 @@ final class TlsRules {
                                 + clear.stream()
                                         .map(server -> server.address().toString())
                                         .collect(Collectors.joining(", ")),
-                        "Applications use TLS, but the primary sends their writes to the replicas in" + " clear text",
+                        "Applications use TLS, but the primary sends their writes to the replicas in clear text",
                         clear.get(0).set(setting, "yes")
                                 + (cluster ? "" : "; it then has to follow the TLS port of its primary"));
             }

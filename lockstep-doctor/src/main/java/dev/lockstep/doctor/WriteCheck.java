@@ -1,13 +1,13 @@
 package dev.lockstep.doctor;
 
-import static dev.lockstep.doctor.Targets.NEEDED_REPLICAS;
+import static dev.lockstep.doctor.TargetSettings.NEEDED_REPLICAS;
 
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
 /** Whether a server takes writes as a primary, by what it tells of itself: no write is tried. */
-record WriteCheck(Server server, Targets targets) {
+record WriteCheck(Server server, TargetSettings targets) {
 
     static final String EVICT = "Or, if it is only a cache, let it delete any key to make room";
 

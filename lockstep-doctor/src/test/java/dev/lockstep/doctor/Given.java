@@ -102,7 +102,7 @@ final class Given {
         return new Server(
                 node,
                 cli,
-                told(node),
+                answers(node),
                 info,
                 settings,
                 equipment,
@@ -115,15 +115,15 @@ final class Given {
                 shutOut);
     }
 
-    private static Told told(Node node) {
+    private static Answers answers(Node node) {
         String address = node.address().toString();
-        return new Told(new Place("mymaster", address, address), Map.of());
+        return new Answers(new Place("mymaster", address, address), Map.of());
     }
 
     /** A server that does not answer. */
     private Server silent(int last, String why) {
         Node node = new Node(new NodeAddress("10.0.0." + last, 6379), null, null, false, why, null, true);
-        Told nothing = Told.nothing(told(node).where(), why);
+        Answers nothing = Answers.nothing(answers(node).where(), why);
         return Server.silent(node, cli, nothing);
     }
 
@@ -202,28 +202,28 @@ final class Given {
         SentinelView view =
                 new SentinelView(address, problem == null, problem, primaryNamed, 1, flags, replicas.size(), others);
         Place where = new Place(null, address.toString(), "sentinel " + address);
-        Told told = problem == null ? new Told(where, Map.of()) : Told.nothing(where, problem);
-        sentinels.add(new Sentinel(view, primaryNamed, cli, told, Fields.NONE, fields(usual, group), noQuorum));
+        Answers answers = problem == null ? new Answers(where, Map.of()) : Answers.nothing(where, problem);
+        sentinels.add(new Sentinel(view, primaryNamed, cli, answers, Fields.NONE, fields(usual, group), noQuorum));
         return this;
     }
 
-    Facts facts() {
+    ObservedFacts facts() {
         Shard shard = new Shard(
                 "mymaster",
                 slots,
                 1,
                 primary == null ? null : primary.node(),
                 replicas.stream().map(Server::node).toList());
-        return new Facts(
+        return new ObservedFacts(
                 deployment,
                 0,
                 new Topology(1, List.of(shard)),
                 problem,
-                List.of(new Copies(shard, primary, replicas)),
+                List.of(new ShardServers(shard, primary, replicas)),
                 sentinels,
                 Electorate.of(sentinels.stream().map(Sentinel::view).toList()),
                 SlotDoubts.of(maps),
-                new Tried(Map.of(), open, Map.of()),
+                new TrialResults(Map.of(), open, Map.of()),
                 Map.of());
     }
 

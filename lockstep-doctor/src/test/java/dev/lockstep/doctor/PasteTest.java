@@ -82,11 +82,11 @@ class PasteTest {
 
     @Test
     void a_replica_that_is_silent_and_then_without_a_link_is_reported() {
-        Facts before = Given.group()
+        ObservedFacts before = Given.group()
                 .primary(info(), settings())
                 .silentReplica("it does not answer in time")
                 .facts();
-        Facts now = Given.group()
+        ObservedFacts now = Given.group()
                 .primary(info("sync_full", "7", "slave0", Given.ONLINE.replace("900", "0")), settings())
                 .replica(info("master_link_status", "down"), settings())
                 .facts();

@@ -28,7 +28,7 @@ class RulesTest {
 
     @Test
     void what_a_death_would_cost_is_always_told() {
-        Facts facts = group(info(), settings()).facts();
+        ObservedFacts facts = group(info(), settings()).facts();
         assertThat(Rule.findings(Rule.all(), facts))
                 .filteredOn(finding -> finding.code().equals("loss-now"))
                 .singleElement()

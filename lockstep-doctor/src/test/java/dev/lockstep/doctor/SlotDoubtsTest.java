@@ -11,6 +11,8 @@ import org.junit.jupiter.api.Test;
 /** Which slots are on their way, and of which the nodes name different owners. */
 class SlotDoubtsTest {
 
+    private static final SlotDoubts NONE = new SlotDoubts(Map.of(), Map.of());
+
     private static final String MAP = """
             aaa 127.0.0.1:7000@17000 %smaster - 0 0 1 connected 0-%d%s
             bbb 127.0.0.1:7001@17001 %smaster - 0 0 2 connected %d-16383%s
@@ -40,9 +42,8 @@ class SlotDoubtsTest {
 
     @Test
     void nodesThatAgreeRaiseNone() {
-        assertThat(doubts(Map.of("a", first(8191, ""), "b", second(8191, ""))).isEmpty())
-                .isTrue();
-        assertThat(doubts(Map.of()).isEmpty()).isTrue();
+        assertThat(doubts(Map.of("a", first(8191, ""), "b", second(8191, "")))).isEqualTo(NONE);
+        assertThat(doubts(Map.of())).isEqualTo(NONE);
     }
 
     @Test
@@ -66,7 +67,6 @@ class SlotDoubtsTest {
                         .since(before)
                         .open())
                 .isEqualTo(Map.of("a", slots(8)));
-        assertThat(doubts(Map.of("a", first(8191, " [9->-bbb]"))).since(before).isEmpty())
-                .isTrue();
+        assertThat(doubts(Map.of("a", first(8191, " [9->-bbb]"))).since(before)).isEqualTo(NONE);
     }
 }

@@ -30,7 +30,7 @@ final class AnnouncedAddress {
         return elsewhere
                 ? node.explained(problem
                         + ". The other servers name this address, which cannot be reached from here: let"
-                        + " the server announce one that clients reach, or add addressTranslation to the" + " URI")
+                        + " the server announce one that clients reach, or add addressTranslation to the URI")
                 : node;
     }
 
@@ -44,7 +44,7 @@ final class AnnouncedAddress {
                         && (attached.offset() > 0 || leads.position().offset() == 0)
                         && attached.lagSeconds() >= 0
                         && attached.lagSeconds() <= RECENT_SECONDS
-                        && leads.position().offset() - attached.offset() <= CopyCheck.FAR_BEHIND);
+                        && leads.position().offset() - attached.offset() <= ReplicaCheck.FAR_BEHIND);
     }
 
     /**

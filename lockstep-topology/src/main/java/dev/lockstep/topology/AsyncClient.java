@@ -1,7 +1,6 @@
 package dev.lockstep.topology;
 
 import io.lettuce.core.RedisChannelWriter;
-import io.lettuce.core.RedisClient;
 import io.lettuce.core.StatefulRedisConnectionImpl;
 import io.lettuce.core.api.sync.RedisCommands;
 import io.lettuce.core.codec.RedisCodec;
@@ -17,12 +16,8 @@ import java.time.Duration;
  */
 final class AsyncClient extends LentClient {
 
-    private AsyncClient(ClientResources resources) {
+    AsyncClient(ClientResources resources) {
         super(resources, recorder -> CommandLatencyRecorder.disabled());
-    }
-
-    static RedisClient of(ClientResources resources) {
-        return new AsyncClient(resources);
     }
 
     @Override

@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.KeySlot;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
@@ -48,7 +49,7 @@ record ClusterNodes(List<ClusterNode> nodes) {
     /** The id of the node that the teller holds to own each slot; null where none does. */
     @Nullable
     String[] owners() {
-        @Nullable String[] owners = new @Nullable String[SlotMap.SLOTS];
+        @Nullable String[] owners = new @Nullable String[KeySlot.COUNT];
         for (ClusterNode node : nodes) {
             for (SlotRange range : node.slots()) {
                 for (int slot = range.first(); slot <= range.last(); slot++) {

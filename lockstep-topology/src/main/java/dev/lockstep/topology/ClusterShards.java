@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.KeySlot;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -29,7 +30,7 @@ final class ClusterShards implements Shards {
 
     private static final long URGENT_MAP = Duration.ofMillis(200).toNanos();
 
-    private final Peers peers;
+    private final ProbeContext context;
     private final DataNodes nodes;
     private final Map<String, ShardWatch> watches = new LinkedHashMap<>();
     private final Set<NodeAddress> candidates = new HashSet<>();
@@ -44,9 +45,9 @@ final class ClusterShards implements Shards {
     /** What a decision depends on: the maps by where they were asked for, and where no connection can be made. */
     private record Heard(Map<NodeAddress, ClusterNodes> maps, Set<NodeAddress> deaf) {}
 
-    ClusterShards(Peers peers) {
-        this.peers = peers;
-        this.nodes = new DataNodes(peers);
+    ClusterShards(ProbeContext context) {
+        this.context = context;
+        this.nodes = new DataNodes(context);
     }
 
     @Override
@@ -66,11 +67,11 @@ final class ClusterShards implements Shards {
 
     /** Decides anew who owns what if a map says something else than before, or comes from somebody else. */
     private void read(long now) {
-        List<ClusterWord> words = new ArrayList<>();
+        List<ClusterReply> words = new ArrayList<>();
         Map<NodeAddress, ClusterNodes> maps = new HashMap<>();
         Set<NodeAddress> deaf = new HashSet<>();
         for (NodeProbe probe : nodes.all()) {
-            ClusterWord word = probe.word();
+            ClusterReply word = probe.word();
             if (word != null) {
                 words.add(word);
                 maps.put(word.asked(), word.said());
@@ -87,7 +88,7 @@ final class ClusterShards implements Shards {
         SlotDecision before = decision;
         decision = SlotDecision.of(before, words, deaf);
         if (!decision.equals(before)) {
-            peers.names().are(aliases(words));
+            context.names().are(aliases(words));
             moved(before);
             roster = ShardRoster.of(roster, decision);
             if (!decision.slots().equals(before.slots())) {
@@ -97,13 +98,13 @@ final class ClusterShards implements Shards {
     }
 
     /** Every other address under which somebody knows a node; its own word counts more than that of others. */
-    private Map<NodeAddress, NodeAddress> aliases(List<ClusterWord> words) {
+    private Map<NodeAddress, NodeAddress> aliases(List<ClusterReply> words) {
         Map<NodeAddress, NodeAddress> aliases = new HashMap<>();
-        for (ClusterWord word : words) {
+        for (ClusterReply word : words) {
             word.said().nodes().stream().filter(node -> !node.own()).forEach(node -> alias(node, aliases));
         }
         decision.nodes().values().forEach(node -> alias(node, aliases));
-        for (ClusterWord word : words) {
+        for (ClusterReply word : words) {
             ClusterNode own = word.said().myself();
             alias(own.at(word.asked(), null), aliases);
             alias(own, aliases);
@@ -148,7 +149,7 @@ final class ClusterShards implements Shards {
         }
         boolean anybody = listed.stream().anyMatch(address -> answers(nodes.get(address)));
         if (!anybody) {
-            listed.addAll(peers.deployment().seeds());
+            listed.addAll(context.deployment().seeds());
         }
         for (ShardWatch watch : watches.values()) {
             if (watch.believed() != null) {
@@ -188,7 +189,7 @@ final class ClusterShards implements Shards {
     }
 
     private ShardWatch watch(ShardRoster.Seat seat) {
-        return watches.computeIfAbsent(seat.name(), name -> new ShardWatch(name, peers, this::diagnosis));
+        return watches.computeIfAbsent(seat.name(), name -> new ShardWatch(name, context, this::diagnosis));
     }
 
     /** The probe of a member; null if there is none, or another node answers at its address. */
@@ -204,7 +205,7 @@ final class ClusterShards implements Shards {
     }
 
     private long observe(long now) {
-        long heartbeat = peers.deployment().heartbeat().toNanos();
+        long heartbeat = context.deployment().heartbeat().toNanos();
         long due = Long.MAX_VALUE;
         Set<NodeProbe> asked = new HashSet<>();
         if (watches.values().stream().anyMatch(ShardWatch::urgent)) {
@@ -237,15 +238,15 @@ final class ClusterShards implements Shards {
     }
 
     /** The map names the one that claims the slots, if it is known where that is. */
-    private List<PrimaryWord> words(ShardRoster.Seat seat) {
+    private List<NamedPrimary> words(ShardRoster.Seat seat) {
         ClusterNode claimant = decision.nodes().get(seat.claimant());
         NodeAddress address = claimant == null ? null : claimant.address();
-        return address == null ? List.of() : List.of(new PrimaryWord(address, seat.epoch()));
+        return address == null ? List.of() : List.of(new NamedPrimary(address, seat.epoch()));
     }
 
     @Override
     public void suspect(NodeAddress address, String why, long now) {
-        NodeAddress known = nodes.get(address) == null ? peers.names().known(address) : address;
+        NodeAddress known = nodes.get(address) == null ? context.names().known(address) : address;
         NodeProbe probe = nodes.get(known);
         if (probe == null) {
             LOG.debug("{} is not known yet and is asked: {}", address, why);
@@ -268,7 +269,7 @@ final class ClusterShards implements Shards {
                     Shard shard = watch(seat).shard(seat.slots());
                     ClusterNode claimant = decision.nodes().get(seat.claimant());
                     int first = seat.slots().isEmpty()
-                            ? SlotMap.SLOTS
+                            ? KeySlot.COUNT
                             : seat.slots().get(0).first();
                     return new Placed(shard, first, claimant == null ? "" : String.valueOf(claimant.address()));
                 })
@@ -279,7 +280,7 @@ final class ClusterShards implements Shards {
 
     @Override
     public boolean verified(long now) {
-        boolean waited = now - mappedAt >= peers.connectTimeout();
+        boolean waited = now - mappedAt >= context.connectTimeout();
         boolean some = false;
         boolean all = !decision.slots().claims().isEmpty() && nodes.allTried();
         for (ShardRoster.Seat seat : roster.seats()) {
@@ -292,7 +293,7 @@ final class ClusterShards implements Shards {
 
     @Override
     public Diagnosis diagnosis() {
-        return new Diagnosis(peers.deployment(), List.of(), List.copyOf(nodes.all()));
+        return new Diagnosis(context.deployment(), List.of(), List.copyOf(nodes.all()));
     }
 
     @Override

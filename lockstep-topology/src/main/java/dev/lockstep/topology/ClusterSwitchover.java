@@ -134,12 +134,12 @@ final class ClusterSwitchover {
             String shard, NodeAddress old, NodeAddress target, Set<NodeAddress> others, boolean back) {
         ReplicationInfo leads = run.replication(old);
         ReplicationInfo copy = run.replication(target);
-        String objection = CopyCheck.objection(old, leads, target, copy);
+        String objection = ReplicaCheck.objection(old, leads, target, copy);
         if (leads.role() != Role.PRIMARY || objection != null) {
             throw SwitchoverException.refused(
                     objection != null ? "replica " + target + " " + objection : old + " says that it is a replica");
         }
-        String hidden = new FollowTrial(run.wires()).check(old, List.of(target), others);
+        String hidden = new FollowTrial(run.connections()).check(old, List.of(target), others);
         if (hidden != null) {
             run.tell("Whether all nodes can log in at " + target + " will only be seen afterwards, since " + hidden);
         }
@@ -179,7 +179,8 @@ final class ClusterSwitchover {
         if (!settled) {
             Set<NodeAddress> out = followers.shutOutForGood();
             if (!back && !out.isEmpty()) {
-                throw new WayBack(run, old, target, out).take(() -> handOver(shard, target, old, others, true));
+                throw new SwitchoverReversal(run, old, target, out)
+                        .take(() -> handOver(shard, target, old, others, true));
             }
             remarks.add("After " + SETTLED.toSeconds() + " s some servers have not noticed yet: "
                     + String.join("; ", missing));

@@ -13,12 +13,12 @@ final class DataNodes {
 
     private static final Logger LOG = LoggerFactory.getLogger(DataNodes.class);
 
-    private final Peers peers;
+    private final ProbeContext context;
     private final Membership membership = new Membership();
     private final Map<NodeAddress, NodeProbe> probes = new LinkedHashMap<>();
 
-    DataNodes(Peers peers) {
-        this.peers = peers;
+    DataNodes(ProbeContext context) {
+        this.context = context;
     }
 
     /** Takes the present lists, as {@link Membership#update}. */
@@ -27,7 +27,7 @@ final class DataNodes {
         for (NodeAddress member : members) {
             probes.computeIfAbsent(member, address -> {
                 LOG.debug("Discovered data node {}", address);
-                return new NodeProbe(address, peers);
+                return new NodeProbe(address, context);
             });
         }
         probes.values().removeIf(probe -> {

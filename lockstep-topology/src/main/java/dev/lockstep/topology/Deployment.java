@@ -240,7 +240,7 @@ public final class Deployment {
                         .keepAlive(true)
                         .tcpNoDelay(true)
                         .build());
-        LaterSettings.applyTo(options);
+        NewerLettuceOptions.applyTo(options);
         if (settings.login.isRenewed() || settings.sentinelLogin.isRenewed()) {
             options.reauthenticateBehavior(ClientOptions.ReauthenticateBehavior.ON_NEW_CREDENTIALS);
         }

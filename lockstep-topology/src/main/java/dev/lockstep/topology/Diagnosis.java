@@ -49,7 +49,7 @@ record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, List<Node
     }
 
     private static boolean saysReplica(NodeProbe node) {
-        return node.sight().answersAsReplica();
+        return node.state().answersAsReplica();
     }
 
     /** The data nodes that a sentinel names as the primary. */
@@ -67,7 +67,8 @@ record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, List<Node
     TopologyException exception() {
         List<Finding> findings = new ArrayList<>();
         for (SentinelProbe sentinel : sentinels) {
-            Problem problem = sentinel.tried() ? sentinel.problem() : Problem.silence(Approach.toSentinel(deployment));
+            Problem problem =
+                    sentinel.tried() ? sentinel.problem() : Problem.silence(ConnectionStyle.toSentinel(deployment));
             if (problem != null) {
                 findings.add(new Finding("sentinel " + sentinel.address(), problem));
             }
@@ -102,7 +103,7 @@ record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, List<Node
 
     private Finding finding(NodeProbe node) {
         String server = sentinels.isEmpty() ? "server " + node.address() : "primary " + node.address();
-        Problem problem = node.tried() ? node.problem() : Problem.silence(Approach.toDataNode(deployment));
+        Problem problem = node.tried() ? node.problem() : Problem.silence(ConnectionStyle.toDataNode(deployment));
         ReplicationInfo info = node.info();
         if (problem != null) {
             return new Finding(server, problem);

@@ -21,20 +21,20 @@ import org.jspecify.annotations.Nullable;
  * @param histories how the histories seen so far descend from each other
  */
 record Evidence(
-        Map<NodeAddress, NodeSight> nodes,
-        List<PrimaryWord> words,
+        Map<NodeAddress, NodeState> nodes,
+        List<NamedPrimary> words,
         int witnesses,
         boolean strangers,
         boolean settled,
         HistoryGraph histories) {
 
     @Nullable
-    NodeSight node(@Nullable NodeAddress address) {
+    NodeState node(@Nullable NodeAddress address) {
         return address == null ? null : nodes.get(address);
     }
 
     boolean answersAsPrimary(NodeAddress address) {
-        NodeSight node = nodes.get(address);
+        NodeState node = nodes.get(address);
         return node != null && node.answersAsPrimary();
     }
 
@@ -43,9 +43,9 @@ record Evidence(
      * one that says that it is attached.
      */
     @Nullable
-    NodeSight followedBy(NodeSight replica) {
+    NodeState followedBy(NodeState replica) {
         ReplicationInfo copy = replica.info();
-        NodeSight named = copy == null ? null : node(copy.primary());
+        NodeState named = copy == null ? null : node(copy.primary());
         if (named != null || copy == null) {
             return named;
         }
@@ -57,23 +57,23 @@ record Evidence(
                 .orElse(null);
     }
 
-    Collection<NodeSight> all() {
+    Collection<NodeState> all() {
         return nodes.values();
     }
 
     /** The word of more than half of all witnesses, in the epoch that so many vouch for; null if they differ. */
     @Nullable
-    PrimaryWord majority() {
+    NamedPrimary majority() {
         int needed = witnesses / 2 + 1;
         Map<NodeAddress, List<Long>> epochs = new HashMap<>();
-        for (PrimaryWord word : words) {
+        for (NamedPrimary word : words) {
             epochs.computeIfAbsent(word.primary(), a -> new ArrayList<>()).add(word.epoch());
         }
         for (Map.Entry<NodeAddress, List<Long>> named : epochs.entrySet()) {
             List<Long> told = named.getValue();
             if (told.size() >= needed) {
                 told.sort(Comparator.reverseOrder());
-                return new PrimaryWord(named.getKey(), told.get(needed - 1));
+                return new NamedPrimary(named.getKey(), told.get(needed - 1));
             }
         }
         return null;
@@ -81,9 +81,9 @@ record Evidence(
 
     /** The word of the highest epoch; among equals the one that more witnesses say. Null without any. */
     @Nullable
-    PrimaryWord newest() {
-        PrimaryWord newest = null;
-        for (PrimaryWord word : words) {
+    NamedPrimary newest() {
+        NamedPrimary newest = null;
+        for (NamedPrimary word : words) {
             if (newest == null
                     || word.epoch() > newest.epoch()
                     || (word.epoch() == newest.epoch() && times(word) > times(newest))) {
@@ -93,7 +93,7 @@ record Evidence(
         return newest;
     }
 
-    private long times(PrimaryWord word) {
+    private long times(NamedPrimary word) {
         return words.stream().filter(word::equals).count();
     }
 }

@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.AdminConnection;
 import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.RedisCommandTimeoutException;
 import io.lettuce.core.RedisConnectionException;
@@ -25,7 +26,7 @@ final class FollowTrial implements FollowDecision.Trial {
     private static final int MOST_TRIES = 20;
     private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(50);
 
-    private final Wires wires;
+    private final AdminConnections connections;
     private final Map<NodeAddress, Map<FollowerLogin, Optional<String>>> refusals = new HashMap<>();
     private final Map<NodeAddress, Optional<FollowerLogin>> logins = new HashMap<>();
     /** Why some login is not known. */
@@ -33,8 +34,8 @@ final class FollowTrial implements FollowDecision.Trial {
     /** Who would tell a login to a user with more rights. */
     private final Set<NodeAddress> forbidden = new TreeSet<>();
 
-    FollowTrial(Wires wires) {
-        this.wires = wires;
+    FollowTrial(AdminConnections connections) {
+        this.connections = connections;
     }
 
     /**
@@ -69,7 +70,7 @@ final class FollowTrial implements FollowDecision.Trial {
         for (NodeAddress node : others) {
             logins.computeIfAbsent(node, this::login).ifPresent(login -> known.put(node, login));
         }
-        return FollowDecision.of(primary, successors, known, this, RedisCli.of(wires.deployment()));
+        return FollowDecision.of(primary, successors, known, this, RedisCli.of(connections.deployment()));
     }
 
     private Optional<FollowerLogin> login(NodeAddress node) {
@@ -90,7 +91,7 @@ final class FollowTrial implements FollowDecision.Trial {
     }
 
     private String setting(NodeAddress node, String name) {
-        return wires.dataNode(node).askForMap("CONFIG", "GET", name).getOrDefault(name, "");
+        return connections.dataNode(node).askForMap("CONFIG", "GET", name).getOrDefault(name, "");
     }
 
     @Override
@@ -126,7 +127,7 @@ final class FollowTrial implements FollowDecision.Trial {
 
     /** What a replica sends before it asks for data, and whether it may ask: to ask would begin a copy. */
     private @Nullable String asked(NodeAddress server, FollowerLogin login) {
-        Wire stranger = wires.another(server);
+        AdminConnection stranger = connections.another(server);
         try {
             // It has logged in as this process. RESET makes it nobody again, as a replica is that has just connected
             String refusal = stranger.refusal("RESET");
@@ -152,13 +153,13 @@ final class FollowTrial implements FollowDecision.Trial {
 
     /** Null also if this user may not know. */
     private @Nullable String dryRun(NodeAddress server, FollowerLogin login) {
-        Wire wire = wires.dataNode(server);
+        AdminConnection connection = connections.dataNode(server);
         try {
-            String answer = wire.ask("ACL", "DRYRUN", login.identity(), "PSYNC", "?", "-1");
+            String answer = connection.ask("ACL", "DRYRUN", login.identity(), "PSYNC", "?", "-1");
             return answer.equals("OK") ? null : answer;
         } catch (RedisCommandExecutionException beforeRedis7) {
             try {
-                return AclRules.allowPsync(wire.askForList("ACL", "LIST"), login.identity())
+                return AclRules.allowPsync(connection.askForList("ACL", "LIST"), login.identity())
                         ? null
                         : "the user " + login.identity() + " may not run psync";
             } catch (RedisCommandExecutionException e) {

@@ -9,22 +9,15 @@ import java.util.Set;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-/** The other nodes of a shard after a switchover, and whether they follow the new primary. */
-final class Followers {
+/**
+ * Checks after a switchover whether the other nodes of the shard follow the new primary.
+ *
+ * @param nodes the nodes that were connected in the shard before, without the new primary
+ */
+record Followers(SwitchoverRun run, NodeAddress primary, Collection<NodeAddress> nodes) {
 
     /** Longer than a replica takes from being told to follow another primary to its link. */
     private static final long LONG_SECONDS = 5;
-
-    private final SwitchoverRun run;
-    private final NodeAddress primary;
-    private final Collection<NodeAddress> nodes;
-
-    /** @param nodes those that had their part in the shard before, without the new primary */
-    Followers(SwitchoverRun run, NodeAddress primary, Collection<NodeAddress> nodes) {
-        this.run = run;
-        this.primary = primary;
-        this.nodes = nodes;
-    }
 
     /** Who does not follow it yet, for people; empty if all do. */
     List<String> missing() {
@@ -36,7 +29,7 @@ final class Followers {
                     && copy != null
                     && copy.role() == Role.REPLICA
                     && copy.linkUp()
-                    && CopyCheck.isOf(primary, leads, node, copy);
+                    && ReplicaCheck.isOf(primary, leads, node, copy);
             if (!follows) {
                 missing.add(node + " does not follow it yet");
             }

@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.AdminConnection;
 import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.RedisException;
 import java.time.Duration;
@@ -53,15 +54,15 @@ final class Handover {
     private static final String HARDLY_EVER = "1000000";
 
     private final SwitchoverRun run;
-    private final GroupSight group;
+    private final GroupState group;
     private final SwitchoverDecision decision;
     private final Undo undo;
-    private final Wire old;
-    private final Wire sentinel;
+    private final AdminConnection old;
+    private final AdminConnection sentinel;
     private final List<String> remarks = new ArrayList<>();
     private @Nullable String pings;
 
-    Handover(SwitchoverRun run, GroupSight group, SwitchoverDecision decision, Undo undo) {
+    Handover(SwitchoverRun run, GroupState group, SwitchoverDecision decision, Undo undo) {
         this.run = run;
         this.group = group;
         this.decision = decision;
@@ -119,7 +120,7 @@ final class Handover {
     private Position pause() {
         undo.remember("CLIENT UNPAUSE at " + old, () -> old.ask("CLIENT", "UNPAUSE"));
         old.ask("CLIENT", "PAUSE", Long.toString(PAUSE.toMillis()), "WRITE");
-        ReplicationInfo info = run.replication(old.address());
+        ReplicationInfo info = run.replication(group.primary());
         if (info.role() != Role.PRIMARY) {
             throw failed(old + " is no longer a primary; a failover came first");
         }
@@ -192,14 +193,18 @@ final class Handover {
 
     /** A sentinel may see a promotion that this process cannot see. Then it is too late to call it off. */
     private void checkNobodyIsNamed(String why) {
-        Map<Wire, CompletableFuture<NodeAddress>> named = new LinkedHashMap<>();
-        for (Wire each : run.sentinels()) {
-            named.put(each, SentinelSight.named(each, group.name()).thenApply(run::reached));
+        Map<AdminConnection, CompletableFuture<NodeAddress>> named = new LinkedHashMap<>();
+        for (NodeAddress address : run.sentinels()) {
+            AdminConnection each = run.sentinel(address);
+            named.put(each, SentinelState.named(each, group.name()).thenApply(run::reached));
         }
-        run.await(sentinel.patience(), () -> named.values().stream().allMatch(CompletableFuture::isDone));
+        run.await(
+                run.watcher().deployment().connectTimeout(),
+                () -> named.values().stream().allMatch(CompletableFuture::isDone));
         named.forEach((each, answer) -> {
-            NodeAddress primary = answer.isDone() && !answer.isCompletedExceptionally() ? answer.join() : old.address();
-            if (!primary.equals(old.address())) {
+            NodeAddress primary =
+                    answer.isDone() && !answer.isCompletedExceptionally() ? answer.join() : group.primary();
+            if (!primary.equals(group.primary())) {
                 throw unfinished(why + ", but " + each + " names " + primary + " as the primary");
             }
         });
@@ -224,12 +229,12 @@ final class Handover {
         if (poll.await(LAST_LOOK, told -> successor(told, last) != null)) {
             NodeAddress stray =
                     Objects.requireNonNull(successor(poll.told(), last)).getKey();
-            NodeAddress leader = group.announced(old.address());
+            NodeAddress leader = group.announced(group.primary());
             run.insist(DEMOTION, () -> follow(run.dataNode(stray), leader));
         }
     }
 
-    private static void follow(Wire node, NodeAddress leader) {
+    private static void follow(AdminConnection node, NodeAddress leader) {
         node.ask("REPLICAOF", leader.host(), Integer.toString(leader.port()));
     }
 
@@ -266,7 +271,7 @@ final class Handover {
             remarks.add("The sentinels chose " + to + " instead of " + decision.target() + "; it had all data as well");
         }
         return new Switchover(
-                group.name(), old.address(), to, gap, cut, info.position().history(), remarks);
+                group.name(), group.primary(), to, gap, cut, info.position().history(), remarks);
     }
 
     /** So that the old primary is a replica even if it is restarted, as sentinels do it too. */

@@ -30,7 +30,7 @@ public record NodeAddress(String host, int port) implements Comparable<NodeAddre
                 || (!bracketed && host.indexOf(':') >= 0)
                 || !text.substring(colon + 1).matches("\\d{1,5}")) {
             throw new IllegalArgumentException("'" + text
-                    + "' is not the address of a server; expected host:port such as 127.0.0.1:6379 or" + " [::1]:6379");
+                    + "' is not the address of a server; expected host:port such as 127.0.0.1:6379 or [::1]:6379");
         }
         return new NodeAddress(
                 bracketed ? host.substring(1, host.length() - 1) : host, Integer.parseInt(text.substring(colon + 1)));

@@ -16,21 +16,21 @@ final class OneShard implements Shards {
     private static final long POLL = Duration.ofSeconds(1).toNanos();
     private static final long URGENT_POLL = Duration.ofMillis(200).toNanos();
 
-    private final Peers peers;
+    private final ProbeContext context;
     private final @Nullable SentinelGroup sentinels;
     private final DataNodes nodes;
     private final ShardWatch watch;
     /** The run id of the process that answered last at each address. */
     private final Map<NodeAddress, String> processes = new HashMap<>();
 
-    OneShard(Peers peers) {
-        this.peers = peers;
-        this.nodes = new DataNodes(peers);
-        Deployment deployment = peers.deployment();
-        this.sentinels = deployment.mode() == Deployment.Mode.SENTINEL ? new SentinelGroup(peers) : null;
+    OneShard(ProbeContext context) {
+        this.context = context;
+        this.nodes = new DataNodes(context);
+        Deployment deployment = context.deployment();
+        this.sentinels = deployment.mode() == Deployment.Mode.SENTINEL ? new SentinelGroup(context) : null;
         String name = deployment.primaryName();
         this.watch =
-                new ShardWatch(name != null ? name : deployment.seeds().get(0).toString(), peers, this::diagnosis);
+                new ShardWatch(name != null ? name : deployment.seeds().get(0).toString(), context, this::diagnosis);
     }
 
     @Override
@@ -39,7 +39,7 @@ final class OneShard implements Shards {
         follow(now);
         merge();
         watch.members(nodes.all().stream()
-                .filter(probe -> peers.names().known(probe.address()).equals(probe.address()))
+                .filter(probe -> context.names().known(probe.address()).equals(probe.address()))
                 .toList());
         due = Math.min(due, watch.observe(now));
         boolean strangers = sentinels != null && sentinels.areStrangers();
@@ -71,7 +71,7 @@ final class OneShard implements Shards {
                 aliases.put(address, place);
             }
         });
-        peers.names().are(aliases);
+        context.names().are(aliases);
     }
 
     /** The address of the two that goes on counting: a change would look like a failover. */
@@ -93,8 +93,8 @@ final class OneShard implements Shards {
             listed.addAll(sentinels.dataNodes());
             informed = !listed.isEmpty();
         } else {
-            listed.addAll(peers.deployment().seeds());
-            informed = primary != null && primary.sight().answersAsPrimary();
+            listed.addAll(context.deployment().seeds());
+            informed = primary != null && primary.state().answersAsPrimary();
         }
         if (watch.believed() != null) {
             listed.add(watch.believed());
@@ -106,7 +106,7 @@ final class OneShard implements Shards {
                 listed.add(info.primary());
             }
         }
-        nodes.follow(listed.stream().map(peers.names()::known).collect(Collectors.toSet()), informed, now);
+        nodes.follow(listed.stream().map(context.names()::known).collect(Collectors.toSet()), informed, now);
         Set<NodeAddress> named = sentinels == null ? Set.of() : sentinels.dataNodes();
         for (NodeProbe probe : nodes.all()) {
             boolean barred = sentinels != null && sentinels.bars(probe.address());
@@ -115,13 +115,13 @@ final class OneShard implements Shards {
         }
     }
 
-    private List<PrimaryWord> words() {
-        return sentinels == null ? List.of(new PrimaryWord(leadingSeed(), 0)) : sentinels.words();
+    private List<NamedPrimary> words() {
+        return sentinels == null ? List.of(new NamedPrimary(leadingSeed(), 0)) : sentinels.words();
     }
 
     /** A former primary that was restarted also answers as a primary, but it has no replicas, and has written less. */
     private NodeAddress leadingSeed() {
-        List<NodeAddress> seeds = peers.deployment().seeds();
+        List<NodeAddress> seeds = context.deployment().seeds();
         if (seeds.size() == 1) {
             return seeds.get(0);
         }
@@ -135,9 +135,9 @@ final class OneShard implements Shards {
         NodeAddress leading = seeds.get(0);
         ReplicationInfo best = null;
         for (NodeAddress seed : seeds) {
-            NodeAddress known = peers.names().known(seed);
+            NodeAddress known = context.names().known(seed);
             NodeProbe probe = nodes.get(known);
-            ReplicationInfo info = probe != null && probe.sight().answersAsPrimary() ? probe.info() : null;
+            ReplicationInfo info = probe != null && probe.state().answersAsPrimary() ? probe.info() : null;
             if (info != null && (best == null || lead.compare(info, best) > 0)) {
                 leading = known;
                 best = info;
@@ -155,15 +155,15 @@ final class OneShard implements Shards {
         if (sentinels == null) {
             return (waited || nodes.allTried()) && (watch.waitedLong(now) || !awaitsSlowSeed());
         }
-        boolean enough = sentinels.words().size() >= peers.deployment().minimumSentinels();
+        boolean enough = sentinels.words().size() >= context.deployment().minimumSentinels();
         return enough && (waited || (sentinels.allTried() && nodes.allTried()));
     }
 
     /** The seed that is slow to answer may be the true primary, unless a replica vouches for another one. */
     private boolean awaitsSlowSeed() {
         boolean slow = false;
-        for (NodeAddress seed : peers.deployment().seeds()) {
-            NodeProbe probe = nodes.get(peers.names().known(seed));
+        for (NodeAddress seed : context.deployment().seeds()) {
+            NodeProbe probe = nodes.get(context.names().known(seed));
             ReplicationInfo info = probe == null ? null : probe.info();
             Problem problem = probe == null ? null : probe.problem();
             if (info != null
@@ -198,7 +198,7 @@ final class OneShard implements Shards {
     @Override
     public Diagnosis diagnosis() {
         return new Diagnosis(
-                peers.deployment(),
+                context.deployment(),
                 sentinels == null ? List.of() : List.copyOf(sentinels.probes()),
                 List.copyOf(nodes.all()));
     }

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
  * @param belief what to believe from now on
  * @param why on what grounds another node was accepted, for people; null if none was
  */
-record PrimaryDecision(Belief belief, @Nullable String why) {
+record PrimaryDecision(PrimaryBelief belief, @Nullable String why) {
     /* Nobody is believed about another; every rule ends with the node's own answer that it is a primary. In order:
      *
      *  1. A majority of all witnesses (the sentinels; or the map of a cluster, which is one witness and names who claims
@@ -45,15 +45,15 @@ record PrimaryDecision(Belief belief, @Nullable String why) {
 
     static final long PATIENCE = Duration.ofSeconds(10).toNanos();
 
-    static PrimaryDecision of(Belief before, Evidence evidence, long now) {
+    static PrimaryDecision of(PrimaryBelief before, Evidence evidence, long now) {
         if (before.primary() == null) {
             return evidence.settled() ? first(before, evidence, now) : new PrimaryDecision(before, null);
         }
-        PrimaryWord majority = evidence.majority();
+        NamedPrimary majority = evidence.majority();
         if (majority != null && isNews(majority, before, evidence)) {
             return accept(majority.primary(), majority.epoch(), evidence, now, "a majority names it in a newer epoch");
         }
-        NodeSight current = evidence.node(before.primary());
+        NodeState current = evidence.node(before.primary());
         if (current != null && current.answersAsPrimary()) {
             return new PrimaryDecision(stillPrimary(before, current, evidence, now), null);
         }
@@ -72,7 +72,7 @@ record PrimaryDecision(Belief belief, @Nullable String why) {
                         "the former primary stays away and a majority names this one");
             }
         }
-        PrimaryWord newest = evidence.newest();
+        NamedPrimary newest = evidence.newest();
         if (outOfPatience
                 && newest != null
                 && evidence.strangers()
@@ -82,21 +82,21 @@ record PrimaryDecision(Belief belief, @Nullable String why) {
                     newest.epoch(),
                     evidence,
                     now,
-                    "the deployment was set up again: other sentinels name another primary with other" + " data");
+                    "the deployment was set up again: other sentinels name another primary with other data");
         }
         boolean demoted = current != null && current.answersAsReplica();
         return new PrimaryDecision(demoted ? before.asDemoted() : before, null);
     }
 
     /** Without any belief: the newest word, unless a node that answers goes beyond it. */
-    private static PrimaryDecision first(Belief before, Evidence evidence, long now) {
-        PrimaryWord word = evidence.newest();
-        NodeSight named = word == null ? null : evidence.node(word.primary());
+    private static PrimaryDecision first(PrimaryBelief before, Evidence evidence, long now) {
+        NamedPrimary word = evidence.newest();
+        NodeState named = word == null ? null : evidence.node(word.primary());
         String history = named == null ? null : named.history();
         if (word == null || named == null || history == null) {
             return new PrimaryDecision(before, null);
         }
-        Belief start = new Belief(named.address(), false, history, word.epoch(), now, Set.of());
+        PrimaryBelief start = new PrimaryBelief(named.address(), false, history, word.epoch(), now, Set.of());
         PrimaryDecision newer = successor(start, named, evidence, now);
         if (newer != null) {
             return newer;
@@ -106,15 +106,15 @@ record PrimaryDecision(Belief belief, @Nullable String why) {
                 : new PrimaryDecision(before, null);
     }
 
-    private static Belief stillPrimary(Belief before, NodeSight current, Evidence evidence, long now) {
+    private static PrimaryBelief stillPrimary(PrimaryBelief before, NodeState current, Evidence evidence, long now) {
         long epoch = before.epoch();
-        for (PrimaryWord word : evidence.words()) {
+        for (NamedPrimary word : evidence.words()) {
             if (word.primary().equals(current.address())) {
                 epoch = Math.max(epoch, word.epoch());
             }
         }
         Set<String> strays = new HashSet<>();
-        for (NodeSight node : evidence.all()) {
+        for (NodeState node : evidence.all()) {
             String history = node.history();
             boolean known = history != null && before.strays().contains(history);
             if (!node.equals(current) && node.saysPrimary() && history != null) {
@@ -124,23 +124,23 @@ record PrimaryDecision(Belief belief, @Nullable String why) {
             }
         }
         String history = Objects.requireNonNull(current.history());
-        return new Belief(current.address(), false, history, epoch, now, strays);
+        return new PrimaryBelief(current.address(), false, history, epoch, now, strays);
     }
 
     private static @Nullable PrimaryDecision successor(
-            Belief before, @Nullable NodeSight current, Evidence evidence, long now) {
-        PrimaryWord newest = evidence.newest();
+            PrimaryBelief before, @Nullable NodeState current, Evidence evidence, long now) {
+        NamedPrimary newest = evidence.newest();
         if (newest != null && isNews(newest, before, evidence)) {
             return accept(newest.primary(), newest.epoch(), evidence, now, "somebody names it in a newer epoch");
         }
         if (current != null && current.answersAsReplica()) {
-            NodeSight followed = evidence.followedBy(current);
+            NodeState followed = evidence.followedBy(current);
             if (followed != null && followed.answersAsPrimary() && continues(followed, current, before, evidence)) {
                 return accept(followed.address(), before.epoch(), evidence, now, "the former primary follows it");
             }
         }
-        NodeSight promoted = null;
-        for (NodeSight node : evidence.all()) {
+        NodeState promoted = null;
+        for (NodeState node : evidence.all()) {
             String history = node.history();
             if (!node.address().equals(before.primary())
                     && node.answersAsPrimary()
@@ -155,13 +155,13 @@ record PrimaryDecision(Belief belief, @Nullable String why) {
                 : accept(promoted.address(), before.epoch(), evidence, now, "it continues the former one's history");
     }
 
-    private static boolean continues(NodeSight followed, NodeSight current, Belief before, Evidence evidence) {
+    private static boolean continues(NodeState followed, NodeState current, PrimaryBelief before, Evidence evidence) {
         String history = Objects.requireNonNull(followed.history());
         return history.equals(current.history()) || evidence.histories().descends(history, before.history());
     }
 
     /** Of two successors the one that came later, else the one that kept more, else the lower address. */
-    private static NodeSight better(NodeSight one, NodeSight other, HistoryGraph histories) {
+    private static NodeState better(NodeState one, NodeState other, HistoryGraph histories) {
         ReplicationInfo oneInfo = Objects.requireNonNull(one.info());
         ReplicationInfo otherInfo = Objects.requireNonNull(other.info());
         String oneHistory = oneInfo.position().history();
@@ -178,30 +178,27 @@ record PrimaryDecision(Belief belief, @Nullable String why) {
     }
 
     /** Whether a word names another node in a newer epoch, and that node confirms it. */
-    private static boolean isNews(PrimaryWord word, Belief before, Evidence evidence) {
-        NodeSight named = evidence.node(word.primary());
-        String history = named == null ? null : named.history();
+    private static boolean isNews(NamedPrimary word, PrimaryBelief before, Evidence evidence) {
+        String history = historyOfOtherPrimary(word, before, evidence);
         return word.epoch() > before.epoch()
-                && !word.primary().equals(before.primary())
-                && named != null
-                && named.answersAsPrimary()
                 && history != null
                 && !evidence.histories().descends(before.history(), history);
     }
 
-    private static boolean isOfAnotherDeployment(PrimaryWord word, Belief before, Evidence evidence) {
-        NodeSight named = evidence.node(word.primary());
-        String history = named == null ? null : named.history();
-        return named != null
-                && !word.primary().equals(before.primary())
-                && named.answersAsPrimary()
-                && history != null
-                && !evidence.histories().related(history, before.history());
+    private static boolean isOfAnotherDeployment(NamedPrimary word, PrimaryBelief before, Evidence evidence) {
+        String history = historyOfOtherPrimary(word, before, evidence);
+        return history != null && !evidence.histories().related(history, before.history());
+    }
+
+    /** Null unless the named node differs from the present primary and answers as a primary. */
+    private static @Nullable String historyOfOtherPrimary(NamedPrimary word, PrimaryBelief before, Evidence evidence) {
+        NodeState named = word.primary().equals(before.primary()) ? null : evidence.node(word.primary());
+        return named != null && named.answersAsPrimary() ? named.history() : null;
     }
 
     private static PrimaryDecision accept(NodeAddress node, long epoch, Evidence evidence, long now, String why) {
         String history = Objects.requireNonNull(
                 Objects.requireNonNull(evidence.node(node)).history());
-        return new PrimaryDecision(new Belief(node, false, history, epoch, now, Set.of()), why);
+        return new PrimaryDecision(new PrimaryBelief(node, false, history, epoch, now, Set.of()), why);
     }
 }

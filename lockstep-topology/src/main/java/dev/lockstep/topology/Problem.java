@@ -1,6 +1,8 @@
 package dev.lockstep.topology;
 
 import dev.lockstep.topology.TopologyException.Kind;
+import dev.lockstep.topology.internal.Causes;
+import dev.lockstep.topology.internal.NoAnswer;
 import io.lettuce.core.RedisCommandExecutionException;
 import java.net.ConnectException;
 import java.net.UnknownHostException;
@@ -18,16 +20,14 @@ import org.jspecify.annotations.Nullable;
 record Problem(Kind kind, String text, boolean lasting) {
 
     /** What an exception of Lettuce says about a server that was expected to be a data node or a sentinel. */
-    static Problem of(Throwable failure, Approach approach) {
-        Throwable root = failure;
-        for (Throwable at = failure; at != null; at = at.getCause()) {
-            root = at;
+    static Problem of(Throwable failure, ConnectionStyle style) {
+        for (Throwable at : Causes.of(failure)) {
             if (at instanceof RedisCommandExecutionException) {
-                return ofReply(String.valueOf(at.getMessage()), approach.sentinel());
+                return ofReply(String.valueOf(at.getMessage()), style.sentinel());
             }
             if (at instanceof Credentials.Failure) {
                 return new Problem(
-                        approach.sentinel() ? Kind.SENTINEL_AUTHENTICATION : Kind.AUTHENTICATION,
+                        style.sentinel() ? Kind.SENTINEL_AUTHENTICATION : Kind.AUTHENTICATION,
                         "it was not asked, since " + at.getMessage(),
                         false);
             }
@@ -36,23 +36,23 @@ record Problem(Kind kind, String text, boolean lasting) {
             }
             if (at instanceof ConnectException
                     && String.valueOf(at.getMessage()).contains("refused")) {
-                return new Problem(Kind.UNREACHABLE, "nothing listens there (connection refused)", true);
+                return new Problem(Kind.UNREACHABLE, NoAnswer.REFUSED + " (connection refused)", true);
             }
             if (at instanceof TimeoutException) { // of the JDK, without a message
-                return silence(approach);
+                return silence(style);
             }
             if (at instanceof SSLException && !String.valueOf(at.getMessage()).contains("timed out")) {
-                return ofTls(String.valueOf(at.getMessage()), approach);
+                return ofTls(String.valueOf(at.getMessage()), style);
             }
         }
-        String text = root.getMessage() == null ? root.getClass().getSimpleName() : root.getMessage();
+        String text = Causes.rootText(failure);
         if (text.contains("timed out")) {
-            return silence(approach);
+            return silence(style);
         }
-        if (!approach.tls() && text.contains("nvalid first byte")) {
+        if (!style.tls() && text.contains("nvalid first byte")) {
             return new Problem(
                     Kind.TLS,
-                    "it does not speak the Redis protocol in plain text; if it wants TLS, " + approach.otherwise(),
+                    "it does not speak the Redis protocol in plain text; if it wants TLS, " + style.otherwise(),
                     true);
         }
         // Lettuce misses its handshake handler if the server has closed the connection before the handler is looked up.
@@ -61,16 +61,16 @@ record Problem(Kind kind, String text, boolean lasting) {
                 || text.contains("Connection reset")) {
             return new Problem(
                     Kind.UNREACHABLE,
-                    "it closes new connections; if " + (approach.tls() ? "that port has no TLS, " : "it wants TLS, ")
-                            + approach.otherwise(),
+                    "it closes new connections; if " + (style.tls() ? "that port has no TLS, " : "it wants TLS, ")
+                            + style.otherwise(),
                     false);
         }
         return new Problem(Kind.UNREACHABLE, text, false);
     }
 
-    private static Problem ofTls(String text, Approach approach) {
+    private static Problem ofTls(String text, ConnectionStyle style) {
         String why = text.contains("not an SSL/TLS record")
-                ? "it does not speak TLS; give its TLS port, or " + approach.otherwise()
+                ? "it does not speak TLS; give its TLS port, or " + style.otherwise()
                 : "the TLS handshake failed (" + text + "); check caFile, certFile, keyFile and verifyPeer";
         return new Problem(Kind.TLS, why, true);
     }
@@ -123,10 +123,10 @@ record Problem(Kind kind, String text, boolean lasting) {
     }
 
     /** It was asked and has not answered. */
-    static Problem silence(Approach approach) {
+    static Problem silence(ConnectionStyle style) {
         // A server without TLS takes the handshake for an unfinished command and waits for the rest of it
-        String hint = approach.tls() ? "; if that port has no TLS, " + approach.otherwise() : "";
-        return new Problem(Kind.UNREACHABLE, "it does not answer in time" + hint, false);
+        String hint = style.tls() ? "; if that port has no TLS, " + style.otherwise() : "";
+        return new Problem(Kind.UNREACHABLE, NoAnswer.LATE + hint, false);
     }
 
     static Problem late(String what) {

@@ -20,9 +20,6 @@ public record RedisCli(String toNode, String nodeOptions, String toSentinel, Str
 
     private static final String CALL = "redis-cli -h ";
 
-    /** Without user, password and TLS. */
-    static final RedisCli PLAIN = new RedisCli(CALL, "", CALL, "");
-
     /** Between the resets of two sentinels: so long the first may take to find the others again. */
     private static final int RESET_SECONDS = 30;
 

@@ -37,6 +37,7 @@ public record ReplicationInfo(
         int priority,
         List<AttachedReplica> replicas) {
 
+    private static final String COMMAND = "INFO replication";
     private static final String NO_HISTORY = "0000000000000000000000000000000000000000";
 
     /**
@@ -60,7 +61,7 @@ public record ReplicationInfo(
      *     with what was seen
      */
     public static ReplicationInfo parse(String text) {
-        InfoText fields = new InfoText(text);
+        InfoText fields = new InfoText(COMMAND, text);
         String role = fields.required("role");
         boolean isPrimary = role.equals("master");
         if (!isPrimary && !role.equals("slave")) {
@@ -69,8 +70,8 @@ public record ReplicationInfo(
         long offset = isPrimary
                 ? fields.number("master_repl_offset", -1)
                 : fields.number("slave_repl_offset", fields.number("master_repl_offset", -1));
-        String history =
-                fields.required("master_replid").intern(); // told often, compared with every hit of a near cache
+        // Interned, since every hit of a near cache compares it.
+        String history = fields.required("master_replid").intern();
         String parent = fields.field("master_replid2");
         boolean hasParent = parent != null && !parent.equals(NO_HISTORY);
         List<AttachedReplica> replicas = new ArrayList<>();
@@ -138,10 +139,10 @@ public record ReplicationInfo(
             String value = part.substring(equals + 1);
             switch (part.substring(0, equals)) {
                 case "ip" -> host = value;
-                case "port" -> port = (int) InfoText.number("port of a replica", value);
+                case "port" -> port = (int) InfoText.number(COMMAND, "port of a replica", value);
                 case "state" -> online = value.equals("online");
-                case "offset" -> offset = InfoText.number("offset of a replica", value);
-                case "lag" -> lag = InfoText.number("lag of a replica", value);
+                case "offset" -> offset = InfoText.number(COMMAND, "offset of a replica", value);
+                case "lag" -> lag = InfoText.number(COMMAND, "lag of a replica", value);
                 default -> {
                     // "type" of newer servers and what later versions add
                 }

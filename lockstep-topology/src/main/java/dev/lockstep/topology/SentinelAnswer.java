@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  */
 record SentinelAnswer(
         @Nullable String id,
-        PrimaryWord word,
+        NamedPrimary word,
         String flags,
         List<NodeAddress> replicas,
         Set<NodeAddress> barred,
@@ -75,7 +75,7 @@ record SentinelAnswer(
             }
             return new SentinelAnswer(
                     id.isEmpty() ? null : id,
-                    new PrimaryWord(translation.apply(primary), epoch(master.get("config-epoch"))),
+                    new NamedPrimary(translation.apply(primary), epoch(master.get("config-epoch"))),
                     master.getOrDefault("flags", ""),
                     copies,
                     barred,

@@ -7,6 +7,7 @@ import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -17,20 +18,20 @@ final class SentinelGroup {
     private static final Logger LOG = LoggerFactory.getLogger(SentinelGroup.class);
 
     private final List<NodeAddress> seeds;
-    private final Peers peers;
+    private final ProbeContext context;
     private final Map<NodeAddress, SentinelProbe> probes = new LinkedHashMap<>();
     private final Membership membership = new Membership();
     /** The ids of all sentinels that have vouched for a primary that was one, and of those that they listed. */
     private final Set<String> met = new HashSet<>();
 
-    SentinelGroup(Peers peers) {
-        this.peers = peers;
-        this.seeds = peers.deployment().seeds();
+    SentinelGroup(ProbeContext context) {
+        this.context = context;
+        this.seeds = context.deployment().seeds();
         seeds.forEach(this::add);
     }
 
     private void add(NodeAddress address) {
-        probes.computeIfAbsent(address, a -> new SentinelProbe(a, peers, this::pollNow));
+        probes.computeIfAbsent(address, a -> new SentinelProbe(a, context, this::pollNow));
     }
 
     /** Polls what is due and follows the lists. Returns when to call again. */
@@ -38,7 +39,7 @@ final class SentinelGroup {
         discover(now);
         long due = Long.MAX_VALUE;
         for (SentinelProbe probe : probes.values()) {
-            due = Math.min(due, probe.duty(now, interval));
+            due = Math.min(due, probe.duty(now, interval, false));
         }
         return due;
     }
@@ -53,11 +54,8 @@ final class SentinelGroup {
         }
         Set<NodeAddress> listed = new HashSet<>(seeds);
         listed.addAll(addressOf.values());
-        for (SentinelProbe probe : answering()) {
-            SentinelAnswer answer = probe.answer();
-            if (answer != null) {
-                answer.others().forEach((id, address) -> listed.add(addressOf.computeIfAbsent(id, i -> address)));
-            }
+        for (SentinelAnswer answer : answers()) {
+            answer.others().forEach((id, address) -> listed.add(addressOf.computeIfAbsent(id, i -> address)));
         }
         Set<NodeAddress> members = membership.update(listed, !answering().isEmpty(), now);
         for (NodeAddress address : listed) {
@@ -85,18 +83,25 @@ final class SentinelGroup {
         return probes.values().stream().filter(SentinelProbe::reachable).toList();
     }
 
+    private List<SentinelAnswer> answers() {
+        return answering().stream()
+                .map(SentinelProbe::answer)
+                .filter(Objects::nonNull)
+                .toList();
+    }
+
     void pollNow() {
         probes.values().forEach(SentinelProbe::pollNow);
     }
 
     /** The words of those that answer now, one per sentinel. */
-    List<PrimaryWord> words() {
-        Map<String, PrimaryWord> words = new LinkedHashMap<>();
+    List<NamedPrimary> words() {
+        Map<String, NamedPrimary> words = new LinkedHashMap<>();
         for (SentinelProbe probe : answering()) {
             SentinelAnswer answer = probe.answer();
             if (answer != null && probe.id() != null) {
-                PrimaryWord word = answer.word();
-                words.put(probe.id(), new PrimaryWord(peers.names().known(word.primary()), word.epoch()));
+                NamedPrimary word = answer.word();
+                words.put(probe.id(), new NamedPrimary(context.names().known(word.primary()), word.epoch()));
             }
         }
         return new ArrayList<>(words.values());
@@ -117,9 +122,8 @@ final class SentinelGroup {
 
     /** Remembers those that name this primary, which is one at this moment, and whom they list. */
     void meet(NodeAddress primary) {
-        for (SentinelProbe probe : answering()) {
-            SentinelAnswer answer = probe.answer();
-            if (answer != null && peers.names().known(answer.word().primary()).equals(primary)) {
+        for (SentinelAnswer answer : answers()) {
+            if (context.names().known(answer.word().primary()).equals(primary)) {
                 met.addAll(answer.ids());
             }
         }
@@ -131,11 +135,7 @@ final class SentinelGroup {
      */
     boolean areStrangers() {
         Set<String> ids = new HashSet<>();
-        for (SentinelProbe probe : answering()) {
-            if (probe.answer() != null) {
-                ids.addAll(probe.answer().ids());
-            }
-        }
+        answers().forEach(answer -> ids.addAll(answer.ids()));
         return !ids.isEmpty() && ids.stream().noneMatch(met::contains);
     }
 
@@ -147,7 +147,7 @@ final class SentinelGroup {
                     SentinelAnswer answer = probe.answer();
                     return answer != null
                             && answer.barred().stream()
-                                    .map(peers.names()::known)
+                                    .map(context.names()::known)
                                     .anyMatch(replica::equals);
                 });
     }
@@ -155,12 +155,9 @@ final class SentinelGroup {
     /** Every data node that a sentinel that answers lists or names. */
     Set<NodeAddress> dataNodes() {
         Set<NodeAddress> nodes = new HashSet<>();
-        for (SentinelProbe probe : answering()) {
-            SentinelAnswer answer = probe.answer();
-            if (answer != null) {
-                nodes.add(peers.names().known(answer.word().primary()));
-                answer.replicas().forEach(replica -> nodes.add(peers.names().known(replica)));
-            }
+        for (SentinelAnswer answer : answers()) {
+            nodes.add(context.names().known(answer.word().primary()));
+            answer.replicas().forEach(replica -> nodes.add(context.names().known(replica)));
         }
         return nodes;
     }

@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.AdminConnection;
 import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.RedisException;
 import java.time.Duration;
@@ -29,7 +30,7 @@ final class SentinelSwitchover {
      *   5. Put the priorities back, and wait until all have noticed.
      *
      * Whatever ends it, what was changed is put back. If a node turns out afterwards to be unable to follow, a second switchover
-     * goes back, where that loses nothing (WayBack). */
+     * goes back, where that loses nothing (SwitchoverReversal). */
 
     private static final Logger LOG = LoggerFactory.getLogger(SentinelSwitchover.class);
 
@@ -50,8 +51,6 @@ final class SentinelSwitchover {
 
     private final SwitchoverRun run;
     private final String name;
-    /** From the addresses that sentinels tell to those under which this process knows the servers. */
-    private final UnaryOperator<NodeAddress> translation;
     /** On the way back: the former primary, through which others follow the present one. */
     private final @Nullable NodeAddress between;
 
@@ -65,16 +64,14 @@ final class SentinelSwitchover {
     private SentinelSwitchover(SwitchoverRun run, @Nullable NodeAddress between) {
         this.run = run;
         this.between = between;
-        Deployment deployment = run.watcher().deployment();
-        this.name = Objects.requireNonNull(deployment.primaryName());
-        this.translation = run::reached;
+        this.name = Objects.requireNonNull(run.watcher().deployment().primaryName());
         this.undo = new Undo(run);
     }
 
     Switchover run(@Nullable NodeAddress wanted) {
         try {
             run.tell("Looking at " + name + " ...");
-            GroupSight group = lookUntilNoticed();
+            GroupState group = lookUntilNoticed();
             SwitchoverDecision decision = SwitchoverDecision.of(group, wanted);
             checkRights(group, decision);
             checkLogins(group, decision);
@@ -119,9 +116,9 @@ final class SentinelSwitchover {
      * Looks again for a while if a sentinel takes somebody for dead who answers, since it may be back since a moment ago, or if
      * somebody did not answer who lives.
      */
-    private GroupSight lookUntilNoticed() {
+    private GroupState lookUntilNoticed() {
         long until = run.now() + NOTICED.toNanos();
-        GroupSight group = look();
+        GroupState group = look();
         while (group.isUnsettled() && run.now() - until < 0) {
             run.pause();
             group = look();
@@ -129,16 +126,16 @@ final class SentinelSwitchover {
         return group;
     }
 
-    private GroupSight look() {
+    private GroupState look() {
         Map<NodeAddress, ReplicationInfo> told = new HashMap<>();
         Map<NodeAddress, RedisException> silent = new HashMap<>();
-        List<SentinelSight> sentinels = new ArrayList<>();
+        List<SentinelState> sentinels = new ArrayList<>();
         Set<NodeAddress> nodes = new HashSet<>();
         for (SentinelView known : run.watcher().sentinels()) {
             look(known.address(), silent, () -> {
-                SentinelSight sight = SentinelSight.ask(run.sentinel(known.address()), name, translation);
-                sentinels.add(sight);
-                sight.replicas().forEach(replica -> nodes.add(replica.address()));
+                SentinelState state = ask(known.address());
+                sentinels.add(state);
+                state.replicas().forEach(replica -> nodes.add(replica.address()));
             });
         }
         Node primary = run.watcher().current().shards().get(0).primary();
@@ -156,7 +153,7 @@ final class SentinelSwitchover {
         silent.forEach((server, failure) -> reasons.put(server, String.valueOf(failure.getMessage())));
         silent.values().removeIf(RedisCommandExecutionException.class::isInstance);
         RedisCli cli = RedisCli.of(run.watcher().deployment());
-        return new GroupSight(name, primary.address(), told, reasons, silent.keySet(), sentinels, cli);
+        return new GroupState(name, primary.address(), told, reasons, silent.keySet(), sentinels, cli);
     }
 
     /**
@@ -169,7 +166,7 @@ final class SentinelSwitchover {
         told.forEach((node, info) -> {
             boolean clear = info.primary() == null
                     || told.containsKey(info.primary())
-                    || (leads != null && CopyCheck.isOf(primary, leads, node, info));
+                    || (leads != null && ReplicaCheck.isOf(primary, leads, node, info));
             if (!clear) {
                 others.add(info.primary());
             }
@@ -187,8 +184,8 @@ final class SentinelSwitchover {
     }
 
     /** Queues what will be needed, and discards it: a right that is missing is told when a command is queued. */
-    private void checkRights(GroupSight group, SwitchoverDecision decision) {
-        Wire primary = run.dataNode(group.primary());
+    private void checkRights(GroupState group, SwitchoverDecision decision) {
+        AdminConnection primary = run.dataNode(group.primary());
         primary.ask("MULTI");
         try {
             primary.ask("CLIENT", "PAUSE", "1", "WRITE");
@@ -212,8 +209,8 @@ final class SentinelSwitchover {
      * That of the present primary is in use only when it is a replica, and its successor takes writes by then: it cannot be found
      * out by doing it. So the right to see the logins is asked for where it can be granted.
      */
-    private void checkLogins(GroupSight group, SwitchoverDecision decision) {
-        FollowTrial trial = new FollowTrial(run.wires());
+    private void checkLogins(GroupState group, SwitchoverDecision decision) {
+        FollowTrial trial = new FollowTrial(run.connections());
         String hidden = trial.check(group.primary(), decision.successors(), group.connected());
         if (hidden != null && !trial.forbidden().isEmpty()) {
             Deployment deployment = run.watcher().deployment();
@@ -230,11 +227,11 @@ final class SentinelSwitchover {
     }
 
     /** Neither holds up a switchover, which may be the way off a full disk. A failover has each sentinel write its file anyway. */
-    private void tellOfWeaknesses(Wire sentinel) {
+    private void tellOfWeaknesses(AdminConnection sentinel) {
         String user = Trials.userWithoutVote(sentinel, run.watcher().deployment());
         if (user != null) {
             run.tell(sentinel + " refuses its vote to the user " + user
-                    + ", so a failover after a death may never begin. lockstep doctor has the line that" + " fixes it");
+                    + ", so a failover after a death may never begin. lockstep doctor has the line that fixes it");
         }
         String refusal = sentinel.refusal("SENTINEL", "FLUSHCONFIG");
         if (refusal != null && !refusal.startsWith("NOPERM")) {
@@ -244,18 +241,19 @@ final class SentinelSwitchover {
     }
 
     /** Two at once would let go of each other's writers. Who ends leaves the list a moment later. */
-    private void checkAlone(GroupSight group) {
-        Wire primary = run.dataNode(group.primary());
+    private void checkAlone(GroupState group) {
+        AdminConnection primary = run.dataNode(group.primary());
         boolean alone = run.await(
                 ALONE,
                 () -> primary.ask("CLIENT", "LIST")
                                 .lines()
-                                .filter(client -> client.contains(" name=" + Wire.NAME + " "))
+                                .filter(client -> client.contains(" name=" + SwitchoverRun.CLIENT_NAME + " "))
                                 .count()
                         == 1);
         if (!alone) {
-            throw SwitchoverException.refused("another switchover is under way: " + group.primary()
-                    + " has several connections named " + Wire.NAME + " (CLIENT LIST); wait until it has ended");
+            throw SwitchoverException.refused(
+                    "another switchover is under way: " + group.primary() + " has several connections named "
+                            + SwitchoverRun.CLIENT_NAME + " (CLIENT LIST); wait until it has ended");
         }
     }
 
@@ -286,16 +284,16 @@ final class SentinelSwitchover {
     }
 
     /** A sentinel that does not answer now is not asked to act either. */
-    private boolean shows(Wire sentinel, SwitchoverDecision decision, Map<NodeAddress, Integer> wanted) {
+    private boolean shows(NodeAddress sentinel, SwitchoverDecision decision, Map<NodeAddress, Integer> wanted) {
         try {
             Map<NodeAddress, Integer> shown = new HashMap<>();
-            SentinelSight.replicas(sentinel, name, translation)
+            SentinelState.replicas(run.sentinel(sentinel), name, run::reached)
                     .forEach(replica -> shown.put(replica.address(), replica.priority()));
             return wanted.entrySet().stream()
                     .allMatch(each ->
                             each.getValue().equals(shown.get(run.watcher().known(each.getKey()))));
         } catch (RedisException e) {
-            return !sentinel.address().equals(decision.sentinel());
+            return !sentinel.equals(decision.sentinel());
         }
     }
 
@@ -321,7 +319,7 @@ final class SentinelSwitchover {
     }
 
     /** Waits until all have noticed, but not for ever. */
-    private void settle(GroupSight group, Switchover done) {
+    private void settle(GroupState group, Switchover done) {
         run.tell("Waiting until every sentinel names it, and the others follow it ...");
         Set<NodeAddress> copies = new TreeSet<>(group.connected());
         copies.remove(done.to());
@@ -329,8 +327,8 @@ final class SentinelSwitchover {
         List<String> missing = new ArrayList<>();
         boolean settled = run.await(SETTLED, () -> {
             missing.clear();
-            for (SentinelSight sentinel : group.sentinels()) {
-                if (!names(run.sentinel(sentinel.address()), done.to())) {
+            for (SentinelState sentinel : group.sentinels()) {
+                if (!names(sentinel.address(), done.to())) {
                     missing.add("sentinel " + sentinel.address() + " does not name it yet");
                 }
             }
@@ -340,7 +338,8 @@ final class SentinelSwitchover {
         if (!settled) {
             Set<NodeAddress> out = followers.shutOutForGood();
             if (between == null && !out.isEmpty()) {
-                throw new WayBack(run, done.from(), done.to(), out).take(() -> back(group, done.from(), followers));
+                throw new SwitchoverReversal(run, done.from(), done.to(), out)
+                        .take(() -> back(group, done.from(), followers));
             }
             remarks.add("After " + SETTLED.toSeconds() + " s some servers have not noticed yet: "
                     + String.join("; ", missing));
@@ -351,7 +350,7 @@ final class SentinelSwitchover {
      * Makes the old primary the primary again. Who cannot follow the new one follows the old one meanwhile, which has all that
      * the new one takes: so they are copies as good as any, and the sentinels see the first failover come to its end.
      */
-    private Switchover back(GroupSight group, NodeAddress old, Followers followers) {
+    private Switchover back(GroupState group, NodeAddress old, Followers followers) {
         NodeAddress leader = group.announced(old);
         Switchover[] done = {null};
         SwitchoverException[] refusal = {null};
@@ -377,10 +376,14 @@ final class SentinelSwitchover {
         return done[0];
     }
 
-    private boolean names(Wire sentinel, NodeAddress primary) {
+    private SentinelState ask(NodeAddress sentinel) {
+        return SentinelState.ask(sentinel, run.sentinel(sentinel), name, run::reached);
+    }
+
+    private boolean names(NodeAddress sentinel, NodeAddress primary) {
         try {
-            SentinelSight sight = SentinelSight.ask(sentinel, name, translation);
-            return sight.primary().equals(primary) && sight.flags().equals(Set.of("master"));
+            SentinelState state = ask(sentinel);
+            return state.primary().equals(primary) && state.flags().equals(Set.of("master"));
         } catch (RedisException e) {
             return false;
         }

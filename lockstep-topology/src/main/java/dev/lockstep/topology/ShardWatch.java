@@ -37,19 +37,19 @@ final class ShardWatch {
     private static final long URGENT_FOR = Duration.ofSeconds(30).toNanos();
 
     private final String name;
-    private final Peers peers;
+    private final ProbeContext context;
     private final Supplier<Diagnosis> diagnosis;
     private final Map<NodeAddress, NodeProbe> members = new LinkedHashMap<>();
     private final long startedAt;
     private final Outage outage = new Outage();
-    private Belief belief = Belief.NONE;
+    private PrimaryBelief belief = PrimaryBelief.NONE;
 
     /** @param diagnosis of the whole deployment */
-    ShardWatch(String name, Peers peers, Supplier<Diagnosis> diagnosis) {
+    ShardWatch(String name, ProbeContext context, Supplier<Diagnosis> diagnosis) {
         this.name = name;
-        this.peers = peers;
+        this.context = context;
         this.diagnosis = diagnosis;
-        this.startedAt = peers.clock().getAsLong();
+        this.startedAt = context.clock().getAsLong();
     }
 
     /** Takes who belongs to the shard now. */
@@ -66,7 +66,7 @@ final class ShardWatch {
     long observe(long now) {
         boolean urgent = urgent();
         long away = now - (belief.primary() == null ? startedAt : belief.verifiedAt());
-        long heartbeat = peers.deployment().heartbeat().toNanos();
+        long heartbeat = context.deployment().heartbeat().toNanos();
         long interval = urgent ? Math.min(heartbeat, away < URGENT_FOR ? URGENT : PATIENT) : heartbeat;
         long due = Long.MAX_VALUE;
         for (NodeProbe probe : members.values()) {
@@ -79,15 +79,15 @@ final class ShardWatch {
     boolean urgent() {
         NodeAddress primary = belief.usable();
         NodeProbe probe = primary == null ? null : members.get(primary);
-        return probe == null || probe.suspected() || !probe.sight().answersAsPrimary();
+        return probe == null || probe.suspected() || !probe.state().answersAsPrimary();
     }
 
     /** Decides on what was observed and is told; see {@link Evidence}. Returns whether whom to ask, and how often, changed. */
-    boolean decide(List<PrimaryWord> words, int witnesses, boolean strangers, boolean settled, long now) {
-        Map<NodeAddress, NodeSight> sights = new HashMap<>();
-        members.forEach((address, probe) -> sights.put(address, probe.sight()));
-        Belief before = belief;
-        Evidence evidence = new Evidence(sights, words, witnesses, strangers, settled, peers.histories());
+    boolean decide(List<NamedPrimary> words, int witnesses, boolean strangers, boolean settled, long now) {
+        Map<NodeAddress, NodeState> states = new HashMap<>();
+        members.forEach((address, probe) -> states.put(address, probe.state()));
+        PrimaryBelief before = belief;
+        Evidence evidence = new Evidence(states, words, witnesses, strangers, settled, context.histories());
         PrimaryDecision decision = PrimaryDecision.of(before, evidence, now);
         belief = decision.belief();
         tell(before, decision);
@@ -95,8 +95,8 @@ final class ShardWatch {
         return !belief.equals(before) && (decision.why() != null || belief.demoted() != before.demoted());
     }
 
-    private void tell(Belief before, PrimaryDecision decision) {
-        Belief after = decision.belief();
+    private void tell(PrimaryBelief before, PrimaryDecision decision) {
+        PrimaryBelief after = decision.belief();
         if (decision.why() != null && before.primary() == null) {
             LOG.info("Shard {}: the primary is {}", name, after.primary());
         } else if (decision.why() != null) {
@@ -113,12 +113,12 @@ final class ShardWatch {
         }
     }
 
-    private void tellOutage(Belief before, long now) {
+    private void tellOutage(PrimaryBelief before, long now) {
         if (before.primary() == null && belief.primary() == null && now - startedAt < PATIENCE_AT_START) {
             return;
         }
         NodeProbe probe = belief.primary() == null ? null : members.get(belief.primary());
-        boolean answers = !belief.demoted() && probe != null && probe.sight().answersAsPrimary();
+        boolean answers = !belief.demoted() && probe != null && probe.state().answersAsPrimary();
         long lastSeen = before.primary() == null ? startedAt : before.verifiedAt();
         Outage.Line line = outage.look(answers, lastSeen, () -> trouble(probe), now);
         if (line != null && line.warning()) {
@@ -167,7 +167,7 @@ final class ShardWatch {
 
     /** Whether everybody had the time to connect once. */
     boolean waited(long now) {
-        return now - startedAt >= peers.connectTimeout();
+        return now - startedAt >= context.connectTimeout();
     }
 
     /** Whether everybody had the time to connect also from a JVM that has just started. */
@@ -202,7 +202,7 @@ final class ShardWatch {
     }
 
     private @Nullable Node explained(NodeProbe probe, @Nullable Node node, @Nullable ReplicationInfo leads) {
-        return node == null || !probe.unheard() ? node : AnnouncedAddress.explained(node, leads, peers.deployment());
+        return node == null || !probe.unheard() ? node : AnnouncedAddress.explained(node, leads, context.deployment());
     }
 
     /** The node, or null if it is reachable under another address too, which is among {@code processes}. */

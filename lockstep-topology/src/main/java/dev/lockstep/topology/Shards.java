@@ -8,8 +8,8 @@ import java.util.List;
  */
 sealed interface Shards permits OneShard, ClusterShards {
 
-    static Shards of(Peers peers) {
-        return peers.cluster() ? new ClusterShards(peers) : new OneShard(peers);
+    static Shards of(ProbeContext context) {
+        return context.cluster() ? new ClusterShards(context) : new OneShard(context);
     }
 
     /** Observes, then decides. Returns when to call again, in nanoseconds of the clock. */

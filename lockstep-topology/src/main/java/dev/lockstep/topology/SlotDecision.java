@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.KeySlot;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -67,11 +68,11 @@ record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean infor
     }
 
     /** @param deaf addresses to which no connection can be made now */
-    static SlotDecision of(SlotDecision before, List<ClusterWord> heard, Set<NodeAddress> deaf) {
-        List<ClusterWord> words = members(before, heard);
+    static SlotDecision of(SlotDecision before, List<ClusterReply> heard, Set<NodeAddress> deaf) {
+        List<ClusterReply> words = members(before, heard);
         Map<String, List<Statement>> statements = new LinkedHashMap<>();
         Set<String> listed = new HashSet<>();
-        for (ClusterWord word : words) {
+        for (ClusterReply word : words) {
             for (ClusterNode node : word.said().nodes()) {
                 statements.computeIfAbsent(node.id(), id -> new ArrayList<>()).add(new Statement(node, word.askedAt()));
                 if (!node.own() || words.size() == 1) {
@@ -110,7 +111,7 @@ record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean infor
     }
 
     /** The words of those that belong to the cluster that was decided about before. */
-    private static List<ClusterWord> members(SlotDecision before, List<ClusterWord> heard) {
+    private static List<ClusterReply> members(SlotDecision before, List<ClusterReply> heard) {
         Set<String> known = new HashSet<>(before.slots.byOwner().keySet());
         if (heard.stream().noneMatch(word -> known.contains(word.said().myself().id()))) {
             known.addAll(before.nodes.keySet());
@@ -118,11 +119,11 @@ record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean infor
         if (heard.stream().noneMatch(word -> known.contains(word.said().myself().id()))) {
             return heard;
         }
-        List<ClusterWord> trusted = new ArrayList<>();
-        List<ClusterWord> others = new ArrayList<>(heard);
+        List<ClusterReply> trusted = new ArrayList<>();
+        List<ClusterReply> others = new ArrayList<>(heard);
         for (boolean grown = true; grown; ) {
             grown = false;
-            for (ClusterWord word : List.copyOf(others)) {
+            for (ClusterReply word : List.copyOf(others)) {
                 if (known.contains(word.said().myself().id())) {
                     others.remove(word);
                     trusted.add(word);
@@ -135,10 +136,10 @@ record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean infor
     }
 
     /** The word of each node that answers; of one that is asked under two addresses the latest. */
-    private static Map<String, ClusterNodes> own(List<ClusterWord> words) {
+    private static Map<String, ClusterNodes> own(List<ClusterReply> words) {
         Map<String, ClusterNodes> own = new HashMap<>();
         words.stream()
-                .sorted(Comparator.comparingLong(ClusterWord::askedAt))
+                .sorted(Comparator.comparingLong(ClusterReply::askedAt))
                 .forEach(word -> own.put(word.said().myself().id(), word.said()));
         return own;
     }
@@ -158,8 +159,8 @@ record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean infor
 
     private static SlotMap slots(
             SlotMap before, Map<String, ClusterNode> claims, Map<String, ClusterNodes> words, boolean informed) {
-        @Nullable String[] owners = new @Nullable String[SlotMap.SLOTS];
-        long[] epochs = new long[SlotMap.SLOTS];
+        @Nullable String[] owners = new @Nullable String[KeySlot.COUNT];
+        long[] epochs = new long[KeySlot.COUNT];
         for (ClusterNode claim : claims.values()) {
             for (SlotRange range : claim.slots()) {
                 for (int slot = range.first(); slot <= range.last(); slot++) {
@@ -198,7 +199,7 @@ record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean infor
         private final Map<NodeAddress, String> answering = new HashMap<>();
         private final Set<NodeAddress> deaf;
 
-        Places(List<ClusterWord> words, Set<NodeAddress> deaf) {
+        Places(List<ClusterReply> words, Set<NodeAddress> deaf) {
             words.forEach(
                     word -> answering.put(word.asked(), word.said().myself().id()));
             this.deaf = deaf;

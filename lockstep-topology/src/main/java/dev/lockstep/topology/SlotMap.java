@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.KeySlot;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -14,7 +15,6 @@ import org.jspecify.annotations.Nullable;
  */
 record SlotMap(List<Claim> claims) {
 
-    static final int SLOTS = 16384;
     static final SlotMap NONE = new SlotMap(List.of());
 
     /**
@@ -33,9 +33,10 @@ record SlotMap(List<Claim> claims) {
     static SlotMap of(@Nullable String[] owners, long[] epochs) {
         List<Claim> claims = new ArrayList<>();
         int first = 0;
-        for (int slot = 1; slot <= SLOTS; slot++) {
-            boolean ends =
-                    slot == SLOTS || !Objects.equals(owners[slot], owners[first]) || epochs[slot] != epochs[first];
+        for (int slot = 1; slot <= KeySlot.COUNT; slot++) {
+            boolean ends = slot == KeySlot.COUNT
+                    || !Objects.equals(owners[slot], owners[first])
+                    || epochs[slot] != epochs[first];
             if (ends) {
                 String owner = owners[first];
                 if (owner != null) {

@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.AdminConnection;
 import dev.lockstep.topology.internal.InfoText;
 import io.lettuce.core.RedisCommandExecutionException;
 import java.util.ArrayList;
@@ -20,7 +21,7 @@ final class SuccessorCheck {
     private final List<String> lines = new ArrayList<>();
 
     /** What one node has told. */
-    private record Told(NodeAddress address, InfoText info, Equipment equipment, Map<String, String> settings) {}
+    private record NodeSetup(NodeAddress address, InfoText info, Equipment equipment, Map<String, String> settings) {}
 
     SuccessorCheck(SwitchoverRun run) {
         this.run = run;
@@ -34,9 +35,9 @@ final class SuccessorCheck {
      * @throws SwitchoverException if applications could not log in or write at a successor. Its message has commands that fix this
      */
     void check(NodeAddress primary, Collection<NodeAddress> successors, int replicas) {
-        Told present = ask(primary);
+        NodeSetup present = ask(primary);
         for (NodeAddress successor : successors) {
-            Told next = ask(successor);
+            NodeSetup next = ask(successor);
             checkUsers(present, next);
             checkWrites(present, next, replicas);
             tellOfOtherDifferences(present, next);
@@ -50,25 +51,25 @@ final class SuccessorCheck {
         }
     }
 
-    private Told ask(NodeAddress node) {
-        Wire wire = run.dataNode(node);
+    private NodeSetup ask(NodeAddress node) {
+        AdminConnection connection = run.dataNode(node);
         List<String> users = List.of();
         Map<String, String> settings = new HashMap<>();
         try {
-            users = wire.askForList("ACL", "LIST");
+            users = connection.askForList("ACL", "LIST");
         } catch (RedisCommandExecutionException e) {
             run.tell("The users of " + node + " are not compared, since " + e.getMessage());
         }
         try {
-            Equipment.SETTINGS.forEach(name -> settings.putAll(wire.askForMap("CONFIG", "GET", name)));
+            Equipment.SETTINGS.forEach(name -> settings.putAll(connection.askForMap("CONFIG", "GET", name)));
         } catch (RedisCommandExecutionException e) {
             run.tell("The settings of " + node + " are not compared, since " + e.getMessage());
         }
-        String info = wire.ask("INFO");
-        return new Told(node, new InfoText(info), new Equipment(users, info), settings);
+        String info = connection.ask("INFO");
+        return new NodeSetup(node, new InfoText(info), new Equipment(users, info), settings);
     }
 
-    private void checkUsers(Told present, Told next) {
+    private void checkUsers(NodeSetup present, NodeSetup next) {
         for (String user : present.equipment.usersLockedOutAt(next.equipment)) {
             objections.add("the user " + user + " could not log in at " + next.address + " as it does at "
                     + present.address + ", since servers do not replicate users");
@@ -76,7 +77,7 @@ final class SuccessorCheck {
         }
     }
 
-    private void checkWrites(Told present, Told next, int replicas) {
+    private void checkWrites(NodeSetup present, NodeSetup next, int replicas) {
         if (Long.parseLong(next.settings.getOrDefault(NEEDED_REPLICAS, "0")) > replicas) {
             objections.add(next.address + " would refuse all writes: its " + NEEDED_REPLICAS + " is "
                     + next.settings.get(NEEDED_REPLICAS) + ", and it would have " + replicas);
@@ -93,7 +94,7 @@ final class SuccessorCheck {
         }
     }
 
-    private void tellOfOtherDifferences(Told present, Told next) {
+    private void tellOfOtherDifferences(NodeSetup present, NodeSetup next) {
         List<String> differences = new ArrayList<>();
         present.equipment
                 .modulesMissingAt(next.equipment)

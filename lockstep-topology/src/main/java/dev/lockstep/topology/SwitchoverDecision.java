@@ -38,7 +38,7 @@ record SwitchoverDecision(
     }
 
     /** @throws SwitchoverException if it would not be safe, or cannot be done, with the reason */
-    static SwitchoverDecision of(GroupSight group, @Nullable NodeAddress wanted) {
+    static SwitchoverDecision of(GroupState group, @Nullable NodeAddress wanted) {
         checkSentinels(group);
         checkPrimary(group);
         NodeAddress target = wanted == null ? null : target(group, wanted);
@@ -59,14 +59,14 @@ record SwitchoverDecision(
         return new SwitchoverDecision(sentinel, candidates, target, priorities, changes);
     }
 
-    private static void checkSentinels(GroupSight group) {
+    private static void checkSentinels(GroupState group) {
         Electorate electorate = group.electorate();
         if (!electorate.hasMajority()) {
             throw SwitchoverException.refused(
                     electorate.count() + ", and a majority must; " + silent(group) + electorate.cure(),
                     group.forgetting());
         }
-        for (SentinelSight sentinel : group.sentinels()) {
+        for (SentinelState sentinel : group.sentinels()) {
             if (!sentinel.primary().equals(group.primary())) {
                 throw SwitchoverException.refused("sentinel " + sentinel.address() + " names " + sentinel.primary()
                         + " as the primary, but " + group.primary()
@@ -80,13 +80,13 @@ record SwitchoverDecision(
         }
     }
 
-    private static String silent(GroupSight group) {
+    private static String silent(GroupState group) {
         return group.silent().isEmpty()
                 ? ""
                 : group.silent().values().stream().sorted().collect(Collectors.joining("; ")) + "; ";
     }
 
-    private static void checkPrimary(GroupSight group) {
+    private static void checkPrimary(GroupState group) {
         ReplicationInfo info = group.told().get(group.primary());
         if (info == null || info.role() != Role.PRIMARY) {
             throw SwitchoverException.refused("the primary " + group.primary() + " "
@@ -95,7 +95,7 @@ record SwitchoverDecision(
         }
     }
 
-    private static NodeAddress target(GroupSight group, NodeAddress wanted) {
+    private static NodeAddress target(GroupState group, NodeAddress wanted) {
         if (wanted.equals(group.primary())) {
             throw SwitchoverException.refused(wanted + " is the primary of " + group.name() + " already");
         }
@@ -112,7 +112,7 @@ record SwitchoverDecision(
         return target;
     }
 
-    private static List<NodeAddress> candidates(GroupSight group) {
+    private static List<NodeAddress> candidates(GroupState group) {
         if (group.replicas().isEmpty()) {
             throw SwitchoverException.refused(
                     group.name() + " has no replica that its sentinels know; add one, and wait until it is in sync");
@@ -127,7 +127,7 @@ record SwitchoverDecision(
             if (copy == null || leads == null) {
                 throw missing(group, replica);
             }
-            String objection = CopyCheck.objection(group.primary(), leads, replica, copy);
+            String objection = ReplicaCheck.objection(group.primary(), leads, replica, copy);
             if (objection != null) {
                 throw SwitchoverException.refused("replica " + replica + " " + objection);
             }
@@ -140,7 +140,7 @@ record SwitchoverDecision(
         return candidates;
     }
 
-    private static SwitchoverException missing(GroupSight group, NodeAddress replica) {
+    private static SwitchoverException missing(GroupState group, NodeAddress replica) {
         String why = group.silent().getOrDefault(replica, "nothing was heard of it");
         if (group.isBusy(replica)) { // for longer than anybody is busy
             return SwitchoverException.refused(
@@ -157,9 +157,9 @@ record SwitchoverDecision(
      *
      * @param before what else speaks against it, as the beginning of a sentence
      */
-    private static void checkSight(GroupSight group, List<NodeAddress> successors, String before) {
+    private static void checkSight(GroupState group, List<NodeAddress> successors, String before) {
         for (NodeAddress successor : successors) {
-            SentinelSight blind = group.blindTo(successor);
+            SentinelState blind = group.blindTo(successor);
             if (blind != null) {
                 throw SwitchoverException.refused(
                         before + "sentinel " + blind.address() + " takes replica " + successor
@@ -172,9 +172,9 @@ record SwitchoverDecision(
         }
     }
 
-    private static NodeAddress chooser(GroupSight group, @Nullable NodeAddress target, List<NodeAddress> candidates) {
+    private static NodeAddress chooser(GroupState group, @Nullable NodeAddress target, List<NodeAddress> candidates) {
         List<String> why = new ArrayList<>();
-        for (SentinelSight sentinel : group.sentinels()) {
+        for (SentinelState sentinel : group.sentinels()) {
             boolean seesOne = sentinel.replicas().stream()
                     .anyMatch(replica -> replica.isWell()
                             && (target == null

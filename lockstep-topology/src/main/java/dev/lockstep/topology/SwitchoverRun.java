@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.AdminConnection;
 import dev.lockstep.topology.internal.InfoText;
 import io.lettuce.core.RedisException;
 import java.time.Duration;
@@ -19,18 +20,21 @@ import org.jspecify.annotations.Nullable;
  */
 final class SwitchoverRun implements AutoCloseable {
 
+    /** The name of a switchover's connections in {@code CLIENT LIST}. */
+    static final String CLIENT_NAME = "lockstep-switchover";
+
     private static final long PAUSE = Duration.ofMillis(3).toNanos();
 
     private final TopologyWatcher watcher;
     private final Consumer<String> progress;
-    private final Wires wires;
+    private final AdminConnections connections;
     private volatile boolean stopped;
     private boolean carriedThrough;
 
     private SwitchoverRun(TopologyWatcher watcher, Consumer<String> progress) {
         this.watcher = watcher;
         this.progress = progress;
-        this.wires = new Wires(watcher, Wire.NAME);
+        this.connections = new AdminConnections(watcher, CLIENT_NAME);
     }
 
     static Switchover run(TopologyWatcher watcher, @Nullable NodeAddress target, Consumer<String> progress) {
@@ -107,21 +111,21 @@ final class SwitchoverRun implements AutoCloseable {
         carriedThrough = true;
     }
 
-    Wires wires() {
-        return wires;
+    AdminConnections connections() {
+        return connections;
     }
 
-    Wire dataNode(NodeAddress address) {
-        return wires.dataNode(address);
+    AdminConnection dataNode(NodeAddress address) {
+        return connections.dataNode(address);
     }
 
-    Wire sentinel(NodeAddress address) {
-        return wires.sentinel(address);
+    AdminConnection sentinel(NodeAddress address) {
+        return connections.sentinel(address);
     }
 
     /** The sentinels that were spoken to so far. */
-    List<Wire> sentinels() {
-        return wires.sentinels();
+    List<NodeAddress> sentinels() {
+        return connections.sentinels();
     }
 
     /** Whether the watcher, too, takes this node for the primary of a shard. */
@@ -138,7 +142,7 @@ final class SwitchoverRun implements AutoCloseable {
 
     /** Whether an address, such as a host name that only some servers use, leads to a data node that is known by another one. */
     boolean isSame(NodeAddress address, NodeAddress known) {
-        Wire other = wires.another(address);
+        AdminConnection other = connections.another(address);
         try {
             String process = process(other);
             return process != null && process.equals(process(dataNode(known)));
@@ -149,7 +153,7 @@ final class SwitchoverRun implements AutoCloseable {
         }
     }
 
-    private static @Nullable String process(Wire node) {
+    private static @Nullable String process(AdminConnection node) {
         return new InfoText(node.ask("INFO", "server")).field("run_id");
     }
 
@@ -196,6 +200,6 @@ final class SwitchoverRun implements AutoCloseable {
 
     @Override
     public void close() {
-        wires.close();
+        connections.close();
     }
 }

@@ -23,6 +23,6 @@ record TlsSource(@Nullable SSLContext ready, Supplier<@Nullable String> keyPassw
             throw new IllegalArgumentException("An SSLContext is given, which says whom to trust and which certificate"
                     + " to show; leave out caFile, certFile, keyFile and verifyPeer=none, or the context");
         }
-        return new ReadyTls(ready)::use;
+        return new GivenSslContext(ready)::use;
     }
 }

@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.KeySlot;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.Comparator;
@@ -63,8 +64,8 @@ public final class Topology {
 
     /** The slots that no shard owns, in order; mostly none. */
     public List<SlotRange> uncovered() {
-        BitSet slots = new BitSet(SlotMap.SLOTS);
-        slots.set(0, SlotMap.SLOTS);
+        BitSet slots = new BitSet(KeySlot.COUNT);
+        slots.set(0, KeySlot.COUNT);
         shards.forEach(shard -> shard.slots().forEach(range -> slots.clear(range.first(), range.last() + 1)));
         return SlotRange.of(slots);
     }

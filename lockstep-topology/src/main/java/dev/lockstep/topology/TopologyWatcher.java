@@ -43,7 +43,7 @@ public final class TopologyWatcher implements AutoCloseable {
     private final RedisClient sentinelClient;
 
     private final HistoryGraph histories = new HistoryGraph();
-    private final Names names = new Names();
+    private final NodeAliases names = new NodeAliases();
     private final Shards shards;
     private final Thread thread;
     private final LinkedBlockingQueue<Runnable> tasks = new LinkedBlockingQueue<>();
@@ -63,11 +63,12 @@ public final class TopologyWatcher implements AutoCloseable {
     private TopologyWatcher(Deployment deployment, ClientResources resources, LongSupplier clock) {
         this.deployment = deployment;
         this.clock = clock;
-        this.client = AsyncClient.of(resources);
+        this.client = new AsyncClient(resources);
         client.setOptions(deployment.clientOptions());
-        this.sentinelClient = AsyncClient.of(resources);
+        this.sentinelClient = new AsyncClient(resources);
         sentinelClient.setOptions(deployment.sentinelOptions());
-        this.shards = Shards.of(new Peers(deployment, client, sentinelClient, tasks::add, clock, histories, names));
+        this.shards =
+                Shards.of(new ProbeContext(deployment, client, sentinelClient, tasks::add, clock, histories, names));
         this.current = new Topology(0, shards.shards());
         this.unverified = current;
         this.thread = new Thread(this::run, "lockstep-topology-" + NUMBER.incrementAndGet());
@@ -97,7 +98,7 @@ public final class TopologyWatcher implements AutoCloseable {
         boolean opened = false;
         try {
             watcher.thread.start();
-            watcher.awaitFirst(deployment.timeout());
+            watcher.awaitPrimary();
             opened = true;
             return watcher;
         } finally {
@@ -128,12 +129,8 @@ public final class TopologyWatcher implements AutoCloseable {
      * @throws TopologyException if there is none within the time that a call may take, with what each server answered
      */
     public void awaitPrimary() {
-        awaitFirst(deployment.timeout());
-    }
-
-    private void awaitFirst(Duration patience) {
         try {
-            first.get(patience.toMillis(), TimeUnit.MILLISECONDS);
+            first.get(deployment.timeout().toMillis(), TimeUnit.MILLISECONDS);
         } catch (TimeoutException e) {
             tasks.add(() -> first.completeExceptionally(shards.diagnosis().exception()));
         } catch (ExecutionException e) {
@@ -316,7 +313,7 @@ public final class TopologyWatcher implements AutoCloseable {
         sentinels = shards.sentinels();
         Topology before = current;
         List<Shard> seen = shards.shards();
-        boolean changed = !Structure.of(before.shards()).equals(Structure.of(seen));
+        boolean changed = !TopologyStructure.of(before.shards()).equals(TopologyStructure.of(seen));
         Topology after = new Topology(before.version() + (changed ? 1 : 0), seen);
         if (before.version() == 0 && !shards.verified(now)) {
             Diagnosis diagnosis = shards.diagnosis();

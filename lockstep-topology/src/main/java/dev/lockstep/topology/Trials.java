@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.AdminConnection;
 import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.RedisException;
 import java.util.Collection;
@@ -47,16 +48,16 @@ public final class Trials implements AutoCloseable {
         }
     }
 
-    private final Wires wires;
+    private final AdminConnections connections;
 
     /** Opens connections of its own, beside those of the watcher. */
     public Trials(TopologyWatcher watcher) {
-        wires = new Wires(watcher, null);
+        connections = new AdminConnections(watcher, null);
     }
 
     /** Tries {@code masteruser} and {@code masterauth} of each node at each other one; {@code nodes} include the primary. */
     public Logins logins(NodeAddress primary, Collection<NodeAddress> nodes) {
-        FollowTrial trial = new FollowTrial(wires);
+        FollowTrial trial = new FollowTrial(connections);
         Map<NodeAddress, List<String>> refusals = new TreeMap<>();
         for (NodeAddress next : nodes) {
             List<String> objections =
@@ -70,7 +71,7 @@ public final class Trials implements AutoCloseable {
 
     /** Whether a client that has not logged in may ask a data node about its keys. */
     public boolean servesStrangers(NodeAddress node) {
-        Wire stranger = wires.another(node);
+        AdminConnection stranger = connections.another(node);
         try {
             return stranger.refusal("RESET") == null && stranger.refusal("DBSIZE") == null;
         } finally {
@@ -80,10 +81,10 @@ public final class Trials implements AutoCloseable {
 
     /** Returns the ACL user that sentinels log in with, if this sentinel refuses its vote requests. Null if it accepts them or does not say. */
     public @Nullable String userWithoutVote(NodeAddress sentinel) {
-        return userWithoutVote(wires.sentinel(sentinel), wires.deployment());
+        return userWithoutVote(connections.sentinel(sentinel), connections.deployment());
     }
 
-    static @Nullable String userWithoutVote(Wire sentinel, Deployment deployment) {
+    static @Nullable String userWithoutVote(AdminConnection sentinel, Deployment deployment) {
         // With a star in the place of a candidate's id, the question casts no vote.
         String question = "SENTINEL IS-MASTER-DOWN-BY-ADDR 127.0.0.1 1 0 *";
         try {
@@ -103,6 +104,6 @@ public final class Trials implements AutoCloseable {
 
     @Override
     public void close() {
-        wires.close();
+        connections.close();
     }
 }

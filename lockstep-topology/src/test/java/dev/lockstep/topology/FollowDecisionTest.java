@@ -69,7 +69,11 @@ class FollowDecisionTest {
         Map<NodeAddress, FollowerLogin> logins = new TreeMap<>();
         servers.forEach((at, server) -> logins.put(at, FollowerLogin.of(server.user, server.auth)));
         return FollowDecision.of(
-                A, successors, logins, (at, login) -> servers.get(at).refusal(login), RedisCli.PLAIN);
+                A,
+                successors,
+                logins,
+                (at, login) -> servers.get(at).refusal(login),
+                RedisCli.of(Deployment.parse("redis://h", Map.of())));
     }
 
     private Server named(String host) {

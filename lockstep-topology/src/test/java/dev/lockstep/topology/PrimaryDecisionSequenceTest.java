@@ -29,7 +29,7 @@ class PrimaryDecisionSequenceTest {
     @MethodSource("seeds")
     void a_newer_primary_is_never_exchanged_for_an_older_one(long seed) {
         World world = new World(new Random(seed));
-        Belief belief = Belief.NONE;
+        PrimaryBelief belief = PrimaryBelief.NONE;
         int generation = -1;
         for (int step = 0; step < 300; step++) {
             world.happen();
@@ -69,7 +69,7 @@ class PrimaryDecisionSequenceTest {
             boolean answers = true;
 
             @Nullable
-            NodeSight sight;
+            NodeState sight;
 
             Server(int number) {
                 address = new NodeAddress("n" + number, 1);
@@ -78,7 +78,7 @@ class PrimaryDecisionSequenceTest {
 
         final Random random;
         final List<Server> nodes = new ArrayList<>();
-        final List<PrimaryWord> words = new ArrayList<>();
+        final List<NamedPrimary> words = new ArrayList<>();
         final boolean[] sentinelAnswers = {true, true, true};
         final int[] lag = new int[SENTINELS];
         final Map<String, Integer> generations = new HashMap<>(Map.of("h0", 0));
@@ -94,7 +94,7 @@ class PrimaryDecisionSequenceTest {
             }
             nodes.get(0).role = Role.PRIMARY;
             for (int i = 0; i < SENTINELS; i++) {
-                words.add(new PrimaryWord(nodes.get(0).address, 0));
+                words.add(new NamedPrimary(nodes.get(0).address, 0));
             }
         }
 
@@ -114,7 +114,7 @@ class PrimaryDecisionSequenceTest {
             // What a sentinel knows it tells the others soon, a majority within some hundred milliseconds
             for (int i = 0; i < SENTINELS; i++) {
                 if (words.get(i).epoch() < epoch && (lag[i] -= 1) <= 0) {
-                    words.set(i, new PrimaryWord(nodes.get(primary).address, epoch));
+                    words.set(i, new NamedPrimary(nodes.get(primary).address, epoch));
                 }
             }
         }
@@ -180,18 +180,18 @@ class PrimaryDecisionSequenceTest {
         }
 
         private void look(Server server) {
-            NodeSight before = server.sight;
+            NodeState before = server.sight;
             if (!server.answers) {
                 server.sight = before == null
-                        ? new NodeSight(server.address, null, false, 0, 0)
-                        : new NodeSight(server.address, before.info(), false, before.askedAt(), before.primarySince());
+                        ? new NodeState(server.address, null, false, 0, 0)
+                        : new NodeState(server.address, before.info(), false, before.askedAt(), before.primarySince());
                 return;
             }
             ReplicationInfo info =
                     PrimaryDecisionTest.info(server.role, server.history, server.parent, 100, server.follows);
             histories.learn(info);
             boolean same = before != null && before.saysPrimary() && server.history.equals(before.history());
-            server.sight = new NodeSight(server.address, info, true, now - 1, same ? before.primarySince() : now);
+            server.sight = new NodeState(server.address, info, true, now - 1, same ? before.primarySince() : now);
         }
 
         void calm() {
@@ -199,18 +199,18 @@ class PrimaryDecisionSequenceTest {
             nodes.stream().filter(server -> server != nodes.get(primary)).forEach(this::follow);
             for (int i = 0; i < SENTINELS; i++) {
                 sentinelAnswers[i] = true;
-                words.set(i, new PrimaryWord(nodes.get(primary).address, epoch));
+                words.set(i, new NamedPrimary(nodes.get(primary).address, epoch));
             }
         }
 
         Evidence evidence() {
-            Map<NodeAddress, NodeSight> sights = new HashMap<>();
+            Map<NodeAddress, NodeState> sights = new HashMap<>();
             for (Server server : nodes) {
                 if (server.sight != null) {
                     sights.put(server.address, server.sight);
                 }
             }
-            List<PrimaryWord> heard = new ArrayList<>();
+            List<NamedPrimary> heard = new ArrayList<>();
             for (int i = 0; i < SENTINELS; i++) {
                 if (sentinelAnswers[i]) {
                     heard.add(words.get(i));

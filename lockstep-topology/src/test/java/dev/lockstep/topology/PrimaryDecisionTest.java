@@ -22,13 +22,13 @@ class PrimaryDecisionTest {
     private static final NodeAddress A = new NodeAddress("a", 1);
     private static final NodeAddress B = new NodeAddress("b", 2);
     private static final NodeAddress C = new NodeAddress("c", 3);
-    private static final Belief A_IN_5 = new Belief(A, false, "h", 5, 1000, Set.of());
+    private static final PrimaryBelief A_IN_5 = new PrimaryBelief(A, false, "h", 5, 1000, Set.of());
     private static final long SOON = 2000;
     private static final long LATE = 1000 + PrimaryDecision.PATIENCE;
 
     private final HistoryGraph histories = new HistoryGraph();
-    private final Map<NodeAddress, NodeSight> nodes = new LinkedHashMap<>();
-    private final List<PrimaryWord> words = new ArrayList<>();
+    private final Map<NodeAddress, NodeState> nodes = new LinkedHashMap<>();
+    private final List<NamedPrimary> words = new ArrayList<>();
     private int known = 3;
     private boolean settled = true;
 
@@ -43,7 +43,7 @@ class PrimaryDecisionTest {
             primary(A, "h", null);
             primary(B, "hb", "h");
 
-            Belief belief = decide(A_IN_5, SOON);
+            PrimaryBelief belief = decide(A_IN_5, SOON);
             assertThat(belief.primary()).isEqualTo(B);
             assertThat(belief.epoch()).isEqualTo(6);
         }
@@ -64,12 +64,12 @@ class PrimaryDecisionTest {
             says(A, 5);
             silent(A, "h");
             primary(B, "hb", "h");
-            Belief byHistory = decide(A_IN_5, SOON);
+            PrimaryBelief byHistory = decide(A_IN_5, SOON);
             assertThat(byHistory.primary()).isEqualTo(B);
 
             words.clear();
             says(B, 6);
-            Belief byEpoch = decide(byHistory, SOON);
+            PrimaryBelief byEpoch = decide(byHistory, SOON);
             assertThat(byEpoch.epoch()).isEqualTo(6);
 
             // the dead one returns and claims what it had; the map weighs it and keeps naming the other
@@ -85,7 +85,7 @@ class PrimaryDecisionTest {
             silent(B, "hb");
             histories.continues("hb", "h", 100);
             primary(C, "hc", "hb");
-            Belief belief = decide(A_IN_5, SOON);
+            PrimaryBelief belief = decide(A_IN_5, SOON);
             assertThat(belief.primary()).isEqualTo(C);
 
             primary(B, "hb", "h");
@@ -100,7 +100,7 @@ class PrimaryDecisionTest {
             says(A, 5);
             primary(A, "other", null);
 
-            Belief belief = decide(A_IN_5, SOON);
+            PrimaryBelief belief = decide(A_IN_5, SOON);
             assertThat(belief.primary()).isEqualTo(A);
             assertThat(belief.history()).isEqualTo("other");
         }
@@ -117,7 +117,7 @@ class PrimaryDecisionTest {
             primary(B, "hb", "h");
             primary(A, "h", null);
 
-            assertThat(decide(Belief.NONE, SOON).primary()).isEqualTo(B);
+            assertThat(decide(PrimaryBelief.NONE, SOON).primary()).isEqualTo(B);
         }
 
         @Test
@@ -126,24 +126,24 @@ class PrimaryDecisionTest {
             says(A, 5);
             primary(A, "h", null);
 
-            assertThat(decide(Belief.NONE, SOON)).isEqualTo(Belief.NONE);
+            assertThat(decide(PrimaryBelief.NONE, SOON)).isEqualTo(PrimaryBelief.NONE);
         }
 
         @Test
         void believes_nobody_without_the_node_itself() {
             says(A, 5);
             replica(A, "h", B);
-            assertThat(decide(Belief.NONE, SOON).primary()).isNull();
+            assertThat(decide(PrimaryBelief.NONE, SOON).primary()).isNull();
 
             nodes.clear();
-            assertThat(decide(Belief.NONE, SOON).primary()).isNull();
+            assertThat(decide(PrimaryBelief.NONE, SOON).primary()).isNull();
 
             silent(A, "h");
-            assertThat(decide(Belief.NONE, SOON).primary()).isNull();
+            assertThat(decide(PrimaryBelief.NONE, SOON).primary()).isNull();
 
             words.clear();
             primary(A, "h", null);
-            assertThat(decide(Belief.NONE, SOON).primary()).isNull();
+            assertThat(decide(PrimaryBelief.NONE, SOON).primary()).isNull();
         }
 
         @Test
@@ -152,7 +152,7 @@ class PrimaryDecisionTest {
             primary(A, "h", null);
             primary(B, "hb", "h");
 
-            assertThat(decide(Belief.NONE, SOON).primary()).isEqualTo(B);
+            assertThat(decide(PrimaryBelief.NONE, SOON).primary()).isEqualTo(B);
         }
 
         @Test
@@ -161,7 +161,7 @@ class PrimaryDecisionTest {
             primary(A, "h", null);
             primary(B, "hb", null);
 
-            assertThat(decide(Belief.NONE, SOON).primary()).isEqualTo(A);
+            assertThat(decide(PrimaryBelief.NONE, SOON).primary()).isEqualTo(A);
         }
 
         @Test
@@ -170,7 +170,7 @@ class PrimaryDecisionTest {
             replica(A, "hb", B);
             primary(B, "hb", "other");
 
-            assertThat(decide(Belief.NONE, SOON).primary()).isEqualTo(B);
+            assertThat(decide(PrimaryBelief.NONE, SOON).primary()).isEqualTo(B);
         }
     }
 
@@ -182,7 +182,7 @@ class PrimaryDecisionTest {
             says(A, 5);
             primary(A, "h2", "h");
 
-            assertThat(decide(A_IN_5, SOON)).isEqualTo(new Belief(A, false, "h2", 5, SOON, Set.of()));
+            assertThat(decide(A_IN_5, SOON)).isEqualTo(new PrimaryBelief(A, false, "h2", 5, SOON, Set.of()));
         }
 
         @Test
@@ -193,7 +193,7 @@ class PrimaryDecisionTest {
             primary(A, "h", null);
             primary(B, "hb", "h");
 
-            Belief after = decide(A_IN_5, SOON);
+            PrimaryBelief after = decide(A_IN_5, SOON);
 
             assertThat(after.primary()).isEqualTo(B);
             assertThat(after.epoch()).isEqualTo(6);
@@ -242,7 +242,7 @@ class PrimaryDecisionTest {
 
         @Test
         void a_belated_announcement_of_the_last_but_one_failover_changes_nothing() {
-            Belief c = new Belief(C, false, "hc", 5, 1000, Set.of());
+            PrimaryBelief c = new PrimaryBelief(C, false, "hc", 5, 1000, Set.of());
             histories.continues("hc", "hb", 10);
             says(B, 6);
             says(B, 6);
@@ -278,7 +278,7 @@ class PrimaryDecisionTest {
             primary(A, "h", null, 1900);
             primary(B, "hb", "h", 1500, 1800);
 
-            Belief after = decide(A_IN_5, SOON);
+            PrimaryBelief after = decide(A_IN_5, SOON);
             assertThat(after.strays()).containsExactly("hb");
 
             silent(A, "h");
@@ -317,7 +317,7 @@ class PrimaryDecisionTest {
             silent(A, "h");
             primary(B, "hb", "h");
 
-            Belief after = decide(A_IN_5, SOON);
+            PrimaryBelief after = decide(A_IN_5, SOON);
 
             assertThat(after.primary()).isEqualTo(B);
             assertThat(after.epoch())
@@ -398,7 +398,7 @@ class PrimaryDecisionTest {
             primary(B, "hx", null);
 
             assertThat(decide(A_IN_5, LATE - 1).primary()).isEqualTo(A);
-            assertThat(decide(A_IN_5, LATE)).isEqualTo(new Belief(B, false, "hx", 1, LATE, Set.of()));
+            assertThat(decide(A_IN_5, LATE)).isEqualTo(new PrimaryBelief(B, false, "hx", 1, LATE, Set.of()));
         }
     }
 
@@ -410,7 +410,7 @@ class PrimaryDecisionTest {
             replica(A, "h", B);
             replica(B, "h", A);
 
-            Belief after = decide(A_IN_5, SOON);
+            PrimaryBelief after = decide(A_IN_5, SOON);
 
             assertThat(after.usable()).isNull();
             assertThat(after.primary()).isEqualTo(A);
@@ -419,7 +419,7 @@ class PrimaryDecisionTest {
 
         @Test
         void it_is_not_taken_back_by_falling_silent() {
-            Belief demoted = A_IN_5.asDemoted();
+            PrimaryBelief demoted = A_IN_5.asDemoted();
             silent(A, "h");
 
             assertThat(decide(demoted, SOON).usable()).isNull();
@@ -450,7 +450,7 @@ class PrimaryDecisionTest {
 
         @Test
         void the_primary_that_it_follows_is_taken_even_if_that_was_a_stray() {
-            Belief withStray = new Belief(A, false, "h", 5, 1000, Set.of("hb"));
+            PrimaryBelief withStray = new PrimaryBelief(A, false, "h", 5, 1000, Set.of("hb"));
             replica(A, "h", B);
             primary(B, "hb", "h");
 
@@ -459,7 +459,7 @@ class PrimaryDecisionTest {
 
         @Test
         void the_primary_that_it_follows_by_a_name_that_means_nothing_here_says_so_itself() {
-            Belief withStray = new Belief(A, false, "h", 5, 1000, Set.of("hb"));
+            PrimaryBelief withStray = new PrimaryBelief(A, false, "h", 5, 1000, Set.of("hb"));
             replica(A, "h", new NodeAddress("redis-2", 6379));
             primary(B, "hb", "h");
             assertThat(decide(withStray, SOON).usable()).isNull();
@@ -471,7 +471,7 @@ class PrimaryDecisionTest {
 
         @Test
         void a_stray_that_it_does_not_follow_is_not_taken() {
-            Belief withStray = new Belief(A, false, "h", 5, 1000, Set.of("hb"));
+            PrimaryBelief withStray = new PrimaryBelief(A, false, "h", 5, 1000, Set.of("hb"));
             replica(A, "h", C);
             primary(B, "hb", "h");
             replica(C, "h", A);
@@ -491,7 +491,7 @@ class PrimaryDecisionTest {
     @Test
     void the_dead_primary_that_comes_back_and_calls_itself_primary_is_not_taken_back() {
         histories.continues("hb", "h", 100);
-        Belief bInSix = new Belief(B, false, "hb", 6, 1000, Set.of());
+        PrimaryBelief bInSix = new PrimaryBelief(B, false, "hb", 6, 1000, Set.of());
         says(A, 5);
         says(B, 6);
         says(B, 6);
@@ -513,12 +513,12 @@ class PrimaryDecisionTest {
         assertThat(PrimaryDecision.of(A_IN_5, evidence(), SOON).why()).contains("continues");
     }
 
-    private Belief decide(Belief before, long now) {
+    private PrimaryBelief decide(PrimaryBelief before, long now) {
         return PrimaryDecision.of(before, evidence(), now).belief();
     }
 
     private Evidence evidence() {
-        for (NodeSight node : nodes.values()) {
+        for (NodeState node : nodes.values()) {
             if (node.info() != null) {
                 histories.learn(node.info());
             }
@@ -527,7 +527,7 @@ class PrimaryDecisionTest {
     }
 
     private void says(NodeAddress primary, long epoch) {
-        words.add(new PrimaryWord(primary, epoch));
+        words.add(new NamedPrimary(primary, epoch));
     }
 
     private void primary(NodeAddress node, String history, @Nullable String parent) {
@@ -567,8 +567,8 @@ class PrimaryDecisionTest {
                 List.of(new ReplicationInfo.AttachedReplica(replica, true, 100, 0)));
     }
 
-    static NodeSight sight(NodeAddress node, ReplicationInfo info, boolean reachable, long askedAt, long since) {
-        return new NodeSight(node, info, reachable, askedAt, since);
+    static NodeState sight(NodeAddress node, ReplicationInfo info, boolean reachable, long askedAt, long since) {
+        return new NodeState(node, info, reachable, askedAt, since);
     }
 
     static ReplicationInfo info(

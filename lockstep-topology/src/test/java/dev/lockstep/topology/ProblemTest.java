@@ -12,7 +12,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 
 class ProblemTest {
 
-    private static final Approach PLAIN = Approach.toDataNode(Deployment.parse("redis://h", Map.of()));
+    private static final ConnectionStyle PLAIN = ConnectionStyle.toDataNode(Deployment.parse("redis://h", Map.of()));
 
     @Test
     void what_has_no_message_is_told_in_words_all_the_same() {

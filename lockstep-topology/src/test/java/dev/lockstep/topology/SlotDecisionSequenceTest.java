@@ -109,7 +109,7 @@ class SlotDecisionSequenceTest {
             this.id = id;
         }
 
-        ClusterWord word(List<String> ids) {
+        ClusterReply word(List<String> ids) {
             List<ClusterNode> nodes = new ArrayList<>();
             for (String other : ids) {
                 String primary = other.equals(id) ? follows : primaries.get(other);
@@ -129,7 +129,7 @@ class SlotDecisionSequenceTest {
                         false,
                         slots));
             }
-            return new ClusterWord(new NodeAddress(id, 1), new ClusterNodes(nodes), 0);
+            return new ClusterReply(new NodeAddress(id, 1), new ClusterNodes(nodes), 0);
         }
 
         long epochOf(@Nullable String other) {
@@ -260,7 +260,7 @@ class SlotDecisionSequenceTest {
         }
 
         /** Some of those that answer are heard, one after the other. */
-        List<ClusterWord> heard() {
+        List<ClusterReply> heard() {
             return ids.stream()
                     .map(servers::get)
                     .filter(server -> server.answers)

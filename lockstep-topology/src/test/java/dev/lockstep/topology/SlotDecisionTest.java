@@ -18,12 +18,12 @@ class SlotDecisionTest {
     private long now;
 
     /** {@code a 5 0-99}: a primary in an epoch, with slots; {@code a1 5 >a}: a replica. The first line is the teller's. */
-    private ClusterWord word(String... lines) {
+    private ClusterReply word(String... lines) {
         List<ClusterNode> nodes = new ArrayList<>();
         for (String line : lines) {
             nodes.add(node(line, nodes.isEmpty()));
         }
-        return new ClusterWord(address(nodes.get(0).id()), new ClusterNodes(nodes), ++now);
+        return new ClusterReply(address(nodes.get(0).id()), new ClusterNodes(nodes), ++now);
     }
 
     private static ClusterNode node(String line, boolean own) {
@@ -54,7 +54,7 @@ class SlotDecisionTest {
         return new NodeAddress(id, 1);
     }
 
-    private void hear(ClusterWord... words) {
+    private void hear(ClusterReply... words) {
         decision = SlotDecision.of(decision, List.of(words), Set.of());
         roster = ShardRoster.of(roster, decision);
     }
@@ -309,7 +309,7 @@ class SlotDecisionTest {
     void a_node_stays_where_it_is_reached_until_nobody_answers_there() {
         hear(word("b 2 100-199", "a 1 0-99"));
         ClusterNode moved = node("a 1 0-99", false).at(address("new"), null);
-        ClusterWord others = asked("b", node("b 2 100-199", true), moved);
+        ClusterReply others = asked("b", node("b 2 100-199", true), moved);
         hear(others);
         assertThat(place("a")).isEqualTo(address("a"));
 
@@ -338,8 +338,8 @@ class SlotDecisionTest {
         assertThat(place("a")).isEqualTo(address("seed"));
     }
 
-    private ClusterWord asked(String where, ClusterNode... nodes) {
-        return new ClusterWord(address(where), new ClusterNodes(List.of(nodes)), ++now);
+    private ClusterReply asked(String where, ClusterNode... nodes) {
+        return new ClusterReply(address(where), new ClusterNodes(List.of(nodes)), ++now);
     }
 
     private @Nullable NodeAddress place(String id) {

@@ -20,7 +20,7 @@ class SwitchoverDecisionTest {
     private final Map<NodeAddress, ReplicationInfo> told =
             new HashMap<>(Map.of(A, primary(1000), B, replica(1000, 100), C, replica(990, 100)));
     private final Map<NodeAddress, String> silent = new HashMap<>();
-    private final List<SentinelSight> sentinels =
+    private final List<SentinelState> sentinels =
             new ArrayList<>(List.of(sentinel(1, A, "master"), sentinel(2, A, "master"), sentinel(3, A, "master")));
 
     /** As one that lists a replica, which acknowledged so many seconds ago. */
@@ -44,19 +44,19 @@ class SwitchoverDecisionTest {
                 + "\r\n");
     }
 
-    private static SentinelSight sentinel(int number, NodeAddress primary, String flags) {
+    private static SentinelState sentinel(int number, NodeAddress primary, String flags) {
         return sentinel(number, primary, flags, false, null, seen(B, "slave", 100), seen(C, "slave", 100));
     }
 
-    private static SentinelSight sentinel(
+    private static SentinelState sentinel(
             int number,
             NodeAddress primary,
             String flags,
             boolean tilt,
             String noQuorum,
-            SentinelSight.Replica... replicas) {
+            SentinelState.Replica... replicas) {
         NodeAddress address = new NodeAddress("s", number);
-        return new SentinelSight(
+        return new SentinelState(
                 address,
                 "id" + number,
                 primary,
@@ -68,13 +68,21 @@ class SwitchoverDecisionTest {
                 List.of(replicas));
     }
 
-    private static SentinelSight.Replica seen(NodeAddress replica, String flags, int priority) {
-        return new SentinelSight.Replica(new NodeAddress("in." + replica.host(), 9), replica, Set.of(flags), priority);
+    private static SentinelState.Replica seen(NodeAddress replica, String flags, int priority) {
+        return new SentinelState.Replica(new NodeAddress("in." + replica.host(), 9), replica, Set.of(flags), priority);
     }
 
     private SwitchoverDecision decide(NodeAddress wanted) {
         return SwitchoverDecision.of(
-                new GroupSight("mymaster", A, told, silent, silent.keySet(), sentinels, RedisCli.PLAIN), wanted);
+                new GroupState(
+                        "mymaster",
+                        A,
+                        told,
+                        silent,
+                        silent.keySet(),
+                        sentinels,
+                        RedisCli.of(Deployment.parse("redis://h", Map.of()))),
+                wanted);
     }
 
     private void refuses(NodeAddress wanted, String... words) {
@@ -120,7 +128,7 @@ class SwitchoverDecisionTest {
         refuses(B, "replica c:1 has lost its link");
         told.put(C, replica("other", 1000, "up", 100));
         refuses(null, "replica c:1 is in another history", "other@1000", "h@1000");
-        told.put(A, primary(1000 + CopyCheck.FAR_BEHIND));
+        told.put(A, primary(1000 + ReplicaCheck.FAR_BEHIND));
         told.put(C, replica(999, 100));
         refuses(null, "replica c:1 is 16 MiB behind");
         told.put(C, primary(1000));
@@ -158,7 +166,7 @@ class SwitchoverDecisionTest {
     @Test
     void sentinels_that_are_counted_and_exist_no_more_are_to_be_forgotten() {
         sentinels.replaceAll(old ->
-                new SentinelSight(old.address(), old.id(), A, A, Set.of("master"), 7, false, null, old.replicas()));
+                new SentinelState(old.address(), old.id(), A, A, Set.of("master"), 7, false, null, old.replicas()));
         refuses(
                 null,
                 "only 3 of 8 sentinels answer",
@@ -201,9 +209,9 @@ class SwitchoverDecisionTest {
 
     @Test
     void a_majority_of_the_sentinels_must_answer_and_agree() {
-        SentinelSight last = sentinels.remove(2);
+        SentinelState last = sentinels.remove(2);
         assertThat(decide(null).candidates()).hasSize(2);
-        SentinelSight second = sentinels.remove(1);
+        SentinelState second = sentinels.remove(1);
         silent.put(second.address(), "sentinel s:2 did not answer SENTINEL MASTER within 1000 ms");
         refuses(null, "only 1 of 3 sentinels answer", "s:2 did not answer");
         sentinels.addAll(List.of(second, sentinel(3, B, "master")));

@@ -78,8 +78,8 @@ class ValuesTest {
         }
         assertThat(topology.shardOf(16383)).isSameAs(two);
         assertThat(topology).isEqualTo(new Topology(1, List.of(one, two, none)));
-        assertThat(Structure.of(List.of(one)))
-                .isNotEqualTo(Structure.of(List.of(new Shard("one", one.slots(), 2, null, List.of()))));
-        assertThat(Structure.of(List.of(none))).isNotEqualTo(Structure.of(List.of()));
+        assertThat(TopologyStructure.of(List.of(one)))
+                .isNotEqualTo(TopologyStructure.of(List.of(new Shard("one", one.slots(), 2, null, List.of()))));
+        assertThat(TopologyStructure.of(List.of(none))).isNotEqualTo(TopologyStructure.of(List.of()));
     }
 }

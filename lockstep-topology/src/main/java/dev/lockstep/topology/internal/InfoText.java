@@ -1,9 +1,20 @@
 package dev.lockstep.topology.internal;
 
+import java.util.LinkedHashMap;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** The text of an INFO reply; finds its lines without splitting it, since one is read per batch of calls. */
-public record InfoText(String text) {
+/**
+ * The text of an INFO reply. A single field is found without splitting the text, since one is read per batch of calls.
+ *
+ * @param command names the reply in error messages, such as {@code INFO replication}
+ */
+public record InfoText(String command, String text) {
+
+    /** A reply with any sections. */
+    public InfoText(String text) {
+        this("INFO", text);
+    }
 
     /** The value of the line {@code name:value}; null without such a line. */
     @Nullable
@@ -19,26 +30,42 @@ public record InfoText(String text) {
         return null;
     }
 
+    /** The values of all lines {@code name:value}, by name. */
+    public Map<String, String> fields() {
+        Map<String, String> fields = new LinkedHashMap<>();
+        text.lines().forEach(line -> {
+            int colon = line.indexOf(':');
+            if (colon > 0) {
+                fields.put(line.substring(0, colon), line.substring(colon + 1).strip());
+            }
+        });
+        return fields;
+    }
+
     public String required(String name) {
         String value = field(name);
         if (value == null || value.isEmpty()) {
-            throw new IllegalArgumentException("INFO replication has no " + name
-                    + "; expected the answer of a data node to a user who may run INFO");
+            throw new IllegalArgumentException(
+                    command + " has no " + name + "; expected the answer of a data node to a user who may run INFO");
         }
         return value;
     }
 
     public long number(String name, long otherwise) {
         String value = field(name);
-        return value == null || value.isEmpty() ? otherwise : number(name, value);
+        return value == null || value.isEmpty() ? otherwise : number(command, name, value);
     }
 
     public static long number(String name, String value) {
+        return number("INFO", name, value);
+    }
+
+    /** Parses a value, or a part of one, from the reply to {@code command}. */
+    public static long number(String command, String name, String value) {
         try {
             return Long.parseLong(value);
         } catch (NumberFormatException e) {
-            throw new IllegalArgumentException(
-                    "INFO replication says " + name + ":" + value + "; expected a number", e);
+            throw new IllegalArgumentException(command + " says " + name + ":" + value + "; expected a number", e);
         }
     }
 }

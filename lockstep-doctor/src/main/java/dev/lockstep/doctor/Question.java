@@ -1,7 +1,7 @@
 package dev.lockstep.doctor;
 
 /** What servers are asked, and the right that it needs. */
-enum Ask {
+enum Question {
     INFO("+info"),
     SETTINGS("+config|get"),
     CLOCK("+time"),
@@ -18,7 +18,7 @@ enum Ask {
 
     final String right;
 
-    Ask(String right) {
+    Question(String right) {
         this.right = right;
     }
 }

@@ -17,13 +17,13 @@ import javax.net.ssl.TrustManager;
 import org.jspecify.annotations.Nullable;
 
 /** A context for TLS that somebody else has set up, in the form in which Netty takes one. */
-final class ReadyTls extends Provider {
+final class GivenSslContext extends Provider {
     /* Lettuce has Netty make a context for each connection, and Netty has the JDK make it by the provider that it is given.
      * This provider makes none: it always hands out the one that there is, and ignores what it shall be set up with. */
 
     private static final long serialVersionUID = 1;
 
-    ReadyTls(SSLContext context) {
+    GivenSslContext(SSLContext context) {
         super("lockstep-ready-tls", "1", "Hands out one SSLContext that is set up already");
         putService(new Service(this, "SSLContext", "TLS", Handed.class.getName(), null, null) {
             @Override

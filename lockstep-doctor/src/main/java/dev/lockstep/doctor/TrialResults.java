@@ -17,16 +17,16 @@ import java.util.Set;
  * @param open the data nodes that serve clients without a login
  * @param withoutVote the sentinels that refuse vote requests, each with the ACL user that lacks the right
  */
-record Tried(Map<String, Trials.Logins> logins, Set<NodeAddress> open, Map<NodeAddress, String> withoutVote) {
+record TrialResults(Map<String, Trials.Logins> logins, Set<NodeAddress> open, Map<NodeAddress, String> withoutVote) {
 
-    static final Tried NOTHING = new Tried(Map.of(), Set.of(), Map.of());
+    static final TrialResults NOTHING = new TrialResults(Map.of(), Set.of(), Map.of());
 
     /** Tries the servers that have answered. */
-    static Tried by(Trials trials, List<Copies> shards, List<Sentinel> sentinels) {
-        Tried tried = new Tried(new HashMap<>(), new HashSet<>(), new HashMap<>());
-        for (Copies shard : shards) {
+    static TrialResults by(Trials trials, List<ShardServers> shards, List<Sentinel> sentinels) {
+        TrialResults tried = new TrialResults(new HashMap<>(), new HashSet<>(), new HashMap<>());
+        for (ShardServers shard : shards) {
             List<Server> answering = shard.all()
-                    .filter(server -> server.told().answered(Set.of(Ask.SETTINGS)))
+                    .filter(server -> server.answers().answered(Set.of(Question.SETTINGS)))
                     .toList();
             Server primary = shard.primary();
             if (primary != null && answering.contains(primary)) {
@@ -43,7 +43,7 @@ record Tried(Map<String, Trials.Logins> logins, Set<NodeAddress> open, Map<NodeA
                     }));
         }
         sentinels.stream()
-                .filter(sentinel -> !sentinel.told().isNothing())
+                .filter(sentinel -> !sentinel.answers().isNothing())
                 .forEach(sentinel -> attempt(() -> {
                     String user = trials.userWithoutVote(sentinel.address());
                     if (user != null) {

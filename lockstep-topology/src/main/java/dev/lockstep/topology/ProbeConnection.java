@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>Belongs to the watcher's thread; what Lettuce tells is carried over to it.
  */
-final class Link<C extends StatefulConnection<String, String>> {
+final class ProbeConnection<C extends StatefulConnection<String, String>> {
     /* Not Lettuce's own reconnect: it repeats commands, its pauses are longer than a failover, and it says nothing about
      * why it fails. A sentinel cuts the connections of the node that it promotes, at that very moment, so the first
      * attempt follows without a pause. */
@@ -42,7 +42,7 @@ final class Link<C extends StatefulConnection<String, String>> {
     private long retryAt = Long.MIN_VALUE;
     private boolean retryNow = true;
 
-    Link(Supplier<? extends CompletionStage<C>> opener, Executor owner, Events<C> events) {
+    ProbeConnection(Supplier<? extends CompletionStage<C>> opener, Executor owner, Events<C> events) {
         this.opener = opener;
         this.owner = owner;
         this.events = events;

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * @param verifiedAt when it last answered as a primary, in nanoseconds of the watcher's clock
  * @param strays histories of nodes that called themselves primary while this one demonstrably was
  */
-record Belief(
+record PrimaryBelief(
         @Nullable NodeAddress primary,
         boolean demoted,
         String history,
@@ -21,9 +21,9 @@ record Belief(
         long verifiedAt,
         Set<String> strays) {
 
-    static final Belief NONE = new Belief(null, false, "", -1, 0, Set.of());
+    static final PrimaryBelief NONE = new PrimaryBelief(null, false, "", -1, 0, Set.of());
 
-    Belief {
+    PrimaryBelief {
         strays = Set.copyOf(strays);
     }
 
@@ -34,11 +34,11 @@ record Belief(
     }
 
     /** The same node, reached elsewhere. */
-    Belief at(NodeAddress address) {
-        return new Belief(address, demoted, history, epoch, verifiedAt, strays);
+    PrimaryBelief at(NodeAddress address) {
+        return new PrimaryBelief(address, demoted, history, epoch, verifiedAt, strays);
     }
 
-    Belief asDemoted() {
-        return demoted ? this : new Belief(primary, true, history, epoch, verifiedAt, strays);
+    PrimaryBelief asDemoted() {
+        return demoted ? this : new PrimaryBelief(primary, true, history, epoch, verifiedAt, strays);
     }
 }

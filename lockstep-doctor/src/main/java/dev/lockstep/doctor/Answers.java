@@ -11,24 +11,24 @@ import java.util.Set;
  * @param where names the server
  * @param refused why, for each question that it did not answer
  */
-record Told(Place where, Map<Ask, String> refused) {
+record Answers(Place where, Map<Question, String> refused) {
 
-    Told {
+    Answers {
         refused = refused.isEmpty() ? Map.of() : new EnumMap<>(refused);
     }
 
-    static Told nothing(Place where, String why) {
-        Map<Ask, String> refused = new EnumMap<>(Ask.class);
-        EnumSet.allOf(Ask.class).forEach(question -> refused.put(question, why));
-        return new Told(where, refused);
+    static Answers nothing(Place where, String why) {
+        Map<Question, String> refused = new EnumMap<>(Question.class);
+        EnumSet.allOf(Question.class).forEach(question -> refused.put(question, why));
+        return new Answers(where, refused);
     }
 
     /** Whether it did not answer at all. */
     boolean isNothing() {
-        return refused.size() == Ask.values().length;
+        return refused.size() == Question.values().length;
     }
 
-    boolean answered(Set<Ask> questions) {
+    boolean answered(Set<Question> questions) {
         return questions.stream().noneMatch(refused::containsKey);
     }
 }

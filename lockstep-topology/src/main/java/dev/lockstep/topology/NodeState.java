@@ -10,7 +10,7 @@ import org.jspecify.annotations.Nullable;
  * @param askedAt when the question of {@code info} was sent, in nanoseconds of the watcher's clock
  * @param primarySince when it was first seen as a primary of its present history; meaningless on a replica
  */
-record NodeSight(
+record NodeState(
         NodeAddress address, @Nullable ReplicationInfo info, boolean reachable, long askedAt, long primarySince) {
 
     /** Whether it answers, and says that it is a primary. */

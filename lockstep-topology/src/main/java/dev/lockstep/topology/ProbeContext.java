@@ -12,14 +12,14 @@ import java.util.function.LongSupplier;
  * @param owner runs tasks on the watcher's thread, which alone touches the probes
  * @param clock nanoseconds, monotonic
  */
-record Peers(
+record ProbeContext(
         Deployment deployment,
         RedisClient client,
         RedisClient sentinelClient,
         Executor owner,
         LongSupplier clock,
         HistoryGraph histories,
-        Names names) {
+        NodeAliases names) {
 
     /** The address under which a node is known that servers name so. */
     NodeAddress reached(NodeAddress told) {
@@ -32,14 +32,6 @@ record Peers(
 
     long connectTimeout() {
         return deployment.connectTimeout().toNanos();
-    }
-
-    Approach toDataNode() {
-        return Approach.toDataNode(deployment);
-    }
-
-    Approach toSentinel() {
-        return Approach.toSentinel(deployment);
     }
 
     boolean cluster() {

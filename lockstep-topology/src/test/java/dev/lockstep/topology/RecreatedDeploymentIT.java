@@ -19,7 +19,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** A Sentinel group that ends, and another one in its place: other sentinels and other servers under the same seeds. */
-class SetUpAnewIT {
+class RecreatedDeploymentIT {
 
     @Tag("long")
     @Test

@@ -23,20 +23,20 @@ import java.util.stream.Stream;
  * @param electorate of all sentinels, also where a rule sees only those that answer
  * @param certificates of those that speak TLS
  */
-record Facts(
+record ObservedFacts(
         Deployment deployment,
         long askedAt,
         Topology topology,
         String problem,
-        List<Copies> shards,
+        List<ShardServers> shards,
         List<Sentinel> sentinels,
         Electorate electorate,
         SlotDoubts slots,
-        Tried tried,
+        TrialResults tried,
         Map<NodeAddress, CertificateLife> certificates) {
 
     Stream<Server> servers() {
-        return shards.stream().flatMap(Copies::all);
+        return shards.stream().flatMap(ShardServers::all);
     }
 
     Stream<Server> primaries() {
@@ -44,8 +44,8 @@ record Facts(
     }
 
     /** Those of the shard of one of these servers. */
-    Targets targets(Server server) {
-        return new Targets(shards.stream()
+    TargetSettings targets(Server server) {
+        return new TargetSettings(shards.stream()
                 .filter(shard -> shard.name().equals(server.where().shard()))
                 .findFirst()
                 .orElseThrow());
@@ -56,8 +56,8 @@ record Facts(
     }
 
     /** Everybody's answers. */
-    Stream<Told> told() {
-        return Stream.concat(servers().map(Server::told), sentinels.stream().map(Sentinel::told));
+    Stream<Answers> answers() {
+        return Stream.concat(servers().map(Server::answers), sentinels.stream().map(Sentinel::answers));
     }
 
     /** For lines that people type. */
@@ -75,7 +75,7 @@ record Facts(
     boolean isTranslated() {
         Stream<Fields> named =
                 Stream.concat(servers().map(Server::info), sentinels.stream().map(Sentinel::group));
-        return named.flatMap(Facts::addresses)
+        return named.flatMap(ObservedFacts::addresses)
                 .anyMatch(address ->
                         !deployment.addressTranslation().apply(address).equals(address));
     }
@@ -88,17 +88,17 @@ record Facts(
     }
 
     /** Without the servers that did not answer one of these questions. */
-    Facts answering(Set<Ask> questions) {
+    ObservedFacts answering(Set<Question> questions) {
         return with(
-                server -> Optional.of(server).filter(each -> each.told().answered(questions)),
+                server -> Optional.of(server).filter(each -> each.answers().answered(questions)),
                 sentinels.stream()
-                        .filter(sentinel -> sentinel.told().answered(questions))
+                        .filter(sentinel -> sentinel.answers().answered(questions))
                         .toList(),
                 slots);
     }
 
     /** The same with what has been written since an earlier moment, and without doubts that were not there then. */
-    Facts since(Facts before) {
+    ObservedFacts since(ObservedFacts before) {
         Map<NodeAddress, Server> earlier =
                 before.servers().collect(Collectors.toMap(Server::address, Function.identity(), (one, same) -> one));
         return with(
@@ -107,8 +107,8 @@ record Facts(
                 slots.since(before.slots));
     }
 
-    private Facts with(Function<Server, Optional<Server>> change, List<Sentinel> others, SlotDoubts doubts) {
-        return new Facts(
+    private ObservedFacts with(Function<Server, Optional<Server>> change, List<Sentinel> others, SlotDoubts doubts) {
+        return new ObservedFacts(
                 deployment,
                 askedAt,
                 topology,

@@ -5,14 +5,14 @@ package dev.lockstep.topology;
  *
  * @param otherwise what to write for the opposite of {@code tls}
  */
-record Approach(boolean sentinel, boolean tls, String otherwise) {
+record ConnectionStyle(boolean sentinel, boolean tls, String otherwise) {
     /* Of a Sentinel group one kind may have TLS and the other not. A data node is met after some sentinel has answered, so
      * what is said of the sentinels is right, and must stay. */
 
-    static Approach toDataNode(Deployment deployment) {
+    static ConnectionStyle toDataNode(Deployment deployment) {
         boolean tls = deployment.tls() != null;
         if (deployment.mode() != Deployment.Mode.SENTINEL) {
-            return new Approach(false, tls, tls ? "use redis…:// without the second s" : "use rediss…://");
+            return new ConnectionStyle(false, tls, tls ? "use redis…:// without the second s" : "use rediss…://");
         }
         boolean sentinels = deployment.sentinelTls() != null;
         String scheme = tls ? "use redis-sentinel://" : "use rediss-sentinel://";
@@ -21,15 +21,15 @@ record Approach(boolean sentinel, boolean tls, String otherwise) {
                 : sentinels
                         ? " with sentinelTls=yes, since the sentinels have TLS"
                         : " with sentinelTls=no, since the sentinels have none";
-        return new Approach(false, tls, scheme + rest);
+        return new ConnectionStyle(false, tls, scheme + rest);
     }
 
-    static Approach toSentinel(Deployment deployment) {
+    static ConnectionStyle toSentinel(Deployment deployment) {
         boolean tls = deployment.sentinelTls() != null;
         if (tls != (deployment.tls() != null)) {
-            return new Approach(true, tls, "leave out sentinelTls");
+            return new ConnectionStyle(true, tls, "leave out sentinelTls");
         }
-        return new Approach(
+        return new ConnectionStyle(
                 true,
                 tls,
                 tls

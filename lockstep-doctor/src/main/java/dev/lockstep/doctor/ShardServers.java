@@ -13,15 +13,15 @@ import org.jspecify.annotations.Nullable;
  * @param shard as the topology has it
  * @param primary null if it has none
  */
-record Copies(Shard shard, @Nullable Server primary, List<Server> replicas) {
+record ShardServers(Shard shard, @Nullable Server primary, List<Server> replicas) {
 
     Stream<Server> all() {
         return Stream.concat(Stream.ofNullable(primary), replicas.stream());
     }
 
     /** The same with what becomes of each server: another one, or nothing. */
-    Copies with(Function<Server, Optional<Server>> change) {
-        return new Copies(
+    ShardServers with(Function<Server, Optional<Server>> change) {
+        return new ShardServers(
                 shard,
                 Optional.ofNullable(primary).flatMap(change).orElse(null),
                 replicas.stream().map(change).flatMap(Optional::stream).toList());

@@ -1,13 +1,12 @@
-package dev.lockstep.topology;
+package dev.lockstep.topology.internal;
 
-import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.RedisCommandInterruptedException;
 import io.lettuce.core.RedisCommandTimeoutException;
 import io.lettuce.core.RedisConnectionException;
 import io.lettuce.core.RedisException;
-import io.lettuce.core.RedisURI;
 import io.lettuce.core.api.StatefulRedisConnection;
+import io.lettuce.core.api.async.RedisAsyncCommands;
 import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.output.CommandOutput;
 import io.lettuce.core.output.ListOfMapsOutput;
@@ -24,77 +23,91 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One server that a switchover or a trial speaks to: a connection, made again when it was lost, and commands whose answers are waited
- * for within a bound.
+ * A connection for single commands to one server, as a switchover, a trial and the doctor send them. The first command opens it,
+ * and the first command after a loss opens it again.
  *
- * <p>What fails says in its text which server was asked what, what it answered, and what to do. Not thread-safe.
+ * <p>The {@code ask} methods block. Their exceptions name the server, the command, the answer and what to do. Not thread-safe.
  */
-final class Wire {
-
-    /** The name that data nodes show of a switchover's connections in {@code CLIENT LIST}. */
-    static final String NAME = "lockstep-switchover";
+public final class AdminConnection {
 
     private static final Set<String> CONTAINERS = Set.of("ACL", "CLIENT", "CLUSTER", "CONFIG", "SENTINEL");
     private static final StringCodec UTF8 = StringCodec.UTF8;
-    /** Lettuce's words for a command that it has certainly not sent. */
-    private static final String NOT_TAKEN = "Currently not connected";
+    /** Lettuce's message for a command that it has certainly not sent. It may say so for a moment after it has connected. */
+    private static final String NOT_SENT = "Currently not connected";
 
     private static final int MOST_TRIES = 5;
     private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
+    private static final Executor AFTER_PAUSE = CompletableFuture.delayedExecutor(PAUSE_NANOS, TimeUnit.NANOSECONDS);
 
-    private final NodeAddress address;
-    private final RedisClient client;
-    private final RedisURI uri;
-    private final Approach approach;
-    private final Duration patience;
+    private final String server;
+    private final Supplier<CompletionStage<StatefulRedisConnection<String, String>>> opener;
+    private final Duration timeout;
+    private final Function<Throwable, String> explanation;
     private @Nullable CompletableFuture<StatefulRedisConnection<String, String>> opening;
 
-    private Wire(NodeAddress address, RedisURI uri, Deployment deployment, RedisClient client, Approach approach) {
-        this.address = address;
-        this.uri = uri;
-        // It lives for seconds. Credentials that are renewed meanwhile would be sent into its transactions.
-        Credentials.neverRenew(uri);
-        this.client = client;
-        this.approach = approach;
-        this.patience = deployment.connectTimeout();
+    /**
+     * A connection that is not open yet.
+     *
+     * @param server names the server in messages
+     * @param timeout the longest wait for an answer, connecting included
+     * @param explanation describes a failure that is no error reply
+     */
+    public AdminConnection(
+            String server,
+            Supplier<CompletionStage<StatefulRedisConnection<String, String>>> opener,
+            Duration timeout,
+            Function<Throwable, String> explanation) {
+        this.server = server;
+        this.opener = opener;
+        this.timeout = timeout;
+        this.explanation = explanation;
     }
 
-    static Wire toDataNode(NodeAddress address, Deployment deployment, RedisClient client, @Nullable String name) {
-        RedisURI uri = deployment.dataNode(address);
-        if (name != null) {
-            uri.setClientName(name);
-        }
-        return new Wire(address, uri, deployment, client, Approach.toDataNode(deployment));
+    /**
+     * Runs several commands without blocking, all within one timeout.
+     *
+     * @param otherwise makes the result from the explanation of a failure
+     */
+    public <T> CompletableFuture<T> query(
+            Function<RedisAsyncCommands<String, String>, CompletionStage<T>> commands, Function<String, T> otherwise) {
+        return connection()
+                .thenCompose(open -> commands.apply(open.async()))
+                .orTimeout(timeout.toNanos(), TimeUnit.NANOSECONDS)
+                .exceptionally(failure -> otherwise.apply(explanation.apply(failure)));
     }
 
-    static Wire toSentinel(NodeAddress address, Deployment deployment, RedisClient client) {
-        return new Wire(address, deployment.sentinelNode(address), deployment, client, Approach.toSentinel(deployment));
+    /** Repeats a command of a {@link #query} after any failure but an error reply. The command must change nothing. */
+    public static <T> CompletableFuture<T> retried(Supplier<CompletionStage<T>> command) {
+        return retried(command, 1);
     }
 
-    NodeAddress address() {
-        return address;
-    }
-
-    /** How long an answer is waited for. */
-    Duration patience() {
-        return patience;
+    private static <T> CompletableFuture<T> retried(Supplier<CompletionStage<T>> command, int tries) {
+        return command.get()
+                .toCompletableFuture()
+                .exceptionallyCompose(failure -> tries == MOST_TRIES || errorReply(failure) != null
+                        ? CompletableFuture.failedFuture(failure)
+                        : CompletableFuture.runAsync(() -> {}, AFTER_PAUSE)
+                                .thenCompose(paused -> retried(command, tries + 1)));
     }
 
     /** Sends a command whose reply is one text. Commands that are sent one after another arrive so while no connection is lost. */
-    CompletableFuture<String> send(String... words) {
+    public CompletableFuture<String> send(String... words) {
         return send(new TextOutput(), words);
     }
 
     /** As {@link #send}, for a reply of texts. */
-    CompletableFuture<List<String>> sendForList(String... words) {
+    public CompletableFuture<List<String>> sendForList(String... words) {
         return send(new ValueListOutput<>(UTF8), words);
     }
 
@@ -103,46 +116,47 @@ final class Wire {
      *
      * @throws RedisException if the server refuses, does not answer in time, or cannot be reached
      */
-    String ask(String... words) {
+    public String ask(String... words) {
         return insist(() -> send(words), words);
     }
 
     /** As {@link #ask}, for a reply of names and values. */
-    Map<String, String> askForMap(String... words) {
+    public Map<String, String> askForMap(String... words) {
         return insist(() -> send(new MapOutput<>(UTF8), words), words);
     }
 
     /** As {@link #ask}, for a reply of texts. */
-    List<String> askForList(String... words) {
+    public List<String> askForList(String... words) {
         return insist(() -> sendForList(words), words);
     }
 
     /** As {@link #ask}, for a reply of several maps. */
-    List<Map<String, String>> askForMaps(String... words) {
+    public List<Map<String, String>> askForMaps(String... words) {
         return insist(() -> send(new ListOfMapsOutput<>(UTF8), words), words);
     }
 
     /** As {@link #ask}, for a command that may well be refused: the error that the server answers; null if there is none. */
-    @Nullable
-    String refusal(String... words) {
+    public @Nullable String refusal(String... words) {
         try {
             insist(() -> send(new NestedMultiOutput<>(UTF8), words), words); // takes a reply of any type
             return null;
         } catch (RedisCommandExecutionException e) {
-            return reply(e.getCause());
+            return errorReply(e.getCause());
         }
     }
 
     private <T> CompletableFuture<T> send(CommandOutput<String, String, T> output, String... words) {
+        return connection().thenCompose(open -> dispatch(open.async(), output, words));
+    }
+
+    /** Sends a command for which Lettuce has no method. */
+    public static <T> CompletableFuture<T> dispatch(
+            RedisAsyncCommands<String, String> commands, CommandOutput<String, String, T> output, String... words) {
         CommandArgs<String, String> args = new CommandArgs<>(UTF8);
         for (int i = 1; i < words.length; i++) {
             args.add(words[i]);
         }
-        return connection()
-                .thenCompose(connection -> connection
-                        .async()
-                        .dispatch(new Keyword(words[0]), output, args)
-                        .toCompletableFuture());
+        return commands.dispatch(new Keyword(words[0]), output, args).toCompletableFuture();
     }
 
     private CompletableFuture<StatefulRedisConnection<String, String>> connection() {
@@ -152,19 +166,22 @@ final class Wire {
                 && (now.isCompletedExceptionally() || !now.join().isOpen());
         if (now == null || lost) {
             CompletableFuture<Void> unused = close();
-            now = client.connectAsync(UTF8, uri).toCompletableFuture();
+            now = opener.get().toCompletableFuture();
             opening = now;
         }
         return now;
     }
 
-    /** Asks again where Lettuce did not take the question, since the connection was not ready yet or had just been lost. */
+    /**
+     * Repeats a command only if Lettuce did not send it. Unlike {@link #retried}, it does so on the caller's thread: an order must
+     * not go out after its caller has given up.
+     */
     private <T> T insist(Supplier<CompletableFuture<T>> question, String... words) {
         for (int tries = 1; ; tries++) {
             try {
                 return await(question.get(), words);
             } catch (RedisConnectionException e) {
-                if (tries == MOST_TRIES || !String.valueOf(e.getMessage()).contains(NOT_TAKEN)) {
+                if (tries == MOST_TRIES || !Causes.rootText(e).contains(NOT_SENT)) {
                     throw e;
                 }
                 LockSupport.parkNanos(PAUSE_NANOS);
@@ -174,21 +191,21 @@ final class Wire {
 
     private <T> T await(CompletableFuture<T> reply, String... words) {
         try {
-            return reply.get(patience.toNanos(), TimeUnit.NANOSECONDS);
+            return reply.get(timeout.toNanos(), TimeUnit.NANOSECONDS);
         } catch (TimeoutException e) {
             throw new RedisCommandTimeoutException(
-                    this + " did not answer " + name(words) + " within " + patience.toMillis() + " ms");
+                    this + " did not answer " + name(words) + " within " + timeout.toMillis() + " ms");
         } catch (ExecutionException e) {
             throw explained(e, words);
         } catch (InterruptedException e) {
-            Thread.currentThread().interrupt(); // of a trial: a switchover has a thread of its own
+            Thread.currentThread().interrupt(); // only in a trial: a switchover has its own thread
             throw new RedisCommandInterruptedException(e);
         }
     }
 
     /** What went wrong with a command, in words for people; an error reply stays one by its type. */
-    RedisException explained(Throwable failure, String... words) {
-        String reply = reply(failure);
+    public RedisException explained(Throwable failure, String... words) {
+        String reply = errorReply(failure);
         if (reply != null) {
             String next = reply.startsWith("NOPERM")
                     ? "; grant its user +" + name(words).replace(' ', '|').toLowerCase(Locale.ROOT)
@@ -197,19 +214,13 @@ final class Wire {
                     this + " answered " + name(words) + " with: " + reply + next, failure);
         }
         return new RedisConnectionException(
-                this + " could not be asked " + name(words) + ": "
-                        + Problem.of(failure, approach).text(),
-                failure);
+                this + " could not be asked " + name(words) + ": " + explanation.apply(failure), failure);
     }
 
     /** The error reply that is behind a failure; null if none is. */
-    private static @Nullable String reply(@Nullable Throwable failure) {
-        for (Throwable at = failure; at != null; at = at.getCause()) {
-            if (at instanceof RedisCommandExecutionException) {
-                return String.valueOf(at.getMessage());
-            }
-        }
-        return null;
+    public static @Nullable String errorReply(@Nullable Throwable failure) {
+        RedisCommandExecutionException reply = Causes.find(failure, RedisCommandExecutionException.class);
+        return reply == null ? null : String.valueOf(reply.getMessage());
     }
 
     /** Without its arguments, which say nothing to a reader, or too much. */
@@ -219,11 +230,11 @@ final class Wire {
 
     @Override
     public String toString() {
-        return (approach.sentinel() ? "sentinel " : "") + address;
+        return server;
     }
 
     /** Gives the connection up, if there is one. */
-    CompletableFuture<Void> close() {
+    public CompletableFuture<Void> close() {
         CompletableFuture<StatefulRedisConnection<String, String>> old = opening;
         opening = null;
         return old == null

@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.stream.Collectors;
 
 /** The values that the servers of one shard should have. All rules take them from here, so that no cure undoes another one. */
-record Targets(Copies shard) {
+record TargetSettings(ShardServers shard) {
 
     static final String NEEDED_REPLICAS = "min-replicas-to-write";
     static final String APPENDS = "appendonly";
@@ -39,7 +39,7 @@ record Targets(Copies shard) {
 
     /** The largest maxmemory, or twice the primary's if that is used up; {@code Long.MAX_VALUE} for no limit. */
     private long memory() {
-        long most = shard.all().mapToLong(Targets::limit).max().orElse(Long.MAX_VALUE);
+        long most = shard.all().mapToLong(TargetSettings::limit).max().orElse(Long.MAX_VALUE);
         Server primary = shard.primary();
         WriteCheck check = primary == null ? null : new WriteCheck(primary, this);
         return check != null && check.isNearlyFull() ? Math.max(most, 2 * Math.max(check.most(), check.used())) : most;

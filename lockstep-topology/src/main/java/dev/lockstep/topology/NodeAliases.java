@@ -7,7 +7,7 @@ import java.util.Map;
  *
  * <p>Thread-safe: the watcher's thread writes, anybody reads.
  */
-final class Names {
+final class NodeAliases {
 
     private volatile Map<NodeAddress, NodeAddress> aliases = Map.of();
 

@@ -13,18 +13,18 @@ import org.junit.jupiter.api.Test;
  * The decision when another deployment has taken the place of the one that was known: A was its primary in epoch 5, last
  * verified at time 1000. Now one sentinel of three is reached, and names B in epoch 0.
  */
-class SetUpAnewTest {
+class RecreatedDeploymentTest {
 
     private static final NodeAddress A = new NodeAddress("a", 1);
     private static final NodeAddress B = new NodeAddress("b", 2);
-    private static final Belief A_IN_5 = new Belief(A, false, "h", 5, 1000, Set.of());
+    private static final PrimaryBelief A_IN_5 = new PrimaryBelief(A, false, "h", 5, 1000, Set.of());
     private static final long LATE = 1000 + PrimaryDecision.PATIENCE;
 
     private final HistoryGraph histories = new HistoryGraph();
-    private final Map<NodeAddress, NodeSight> nodes = new HashMap<>();
+    private final Map<NodeAddress, NodeState> nodes = new HashMap<>();
     private boolean strangers = true;
 
-    SetUpAnewTest() {
+    RecreatedDeploymentTest() {
         primary(A, "h", null, false);
         primary(B, "other", null, true);
     }
@@ -35,8 +35,8 @@ class SetUpAnewTest {
         nodes.put(node, PrimaryDecisionTest.sight(node, info, answers, 1500, 1500));
     }
 
-    private Belief decide(long now) {
-        List<PrimaryWord> words = List.of(new PrimaryWord(B, 0));
+    private PrimaryBelief decide(long now) {
+        List<NamedPrimary> words = List.of(new NamedPrimary(B, 0));
         return PrimaryDecision.of(A_IN_5, new Evidence(nodes, words, 3, strangers, true, histories), now)
                 .belief();
     }
@@ -44,7 +44,7 @@ class SetUpAnewTest {
     @Test
     void one_sentinel_of_the_new_group_is_enough_when_the_old_primary_stays_away() {
         assertThat(decide(LATE - 1).primary()).isEqualTo(A);
-        assertThat(decide(LATE)).isEqualTo(new Belief(B, false, "other", 0, LATE, Set.of()));
+        assertThat(decide(LATE)).isEqualTo(new PrimaryBelief(B, false, "other", 0, LATE, Set.of()));
     }
 
     @Test

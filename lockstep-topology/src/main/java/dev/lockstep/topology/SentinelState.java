@@ -1,5 +1,7 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.AdminConnection;
+import dev.lockstep.topology.internal.InfoText;
 import io.lettuce.core.RedisCommandExecutionException;
 import java.util.ArrayList;
 import java.util.List;
@@ -20,7 +22,7 @@ import org.jspecify.annotations.Nullable;
  * @param tilt whether it has lost its sense of time and acts on nothing
  * @param noQuorum why it could not get a failover agreed to now; null if it could
  */
-record SentinelSight(
+record SentinelState(
         NodeAddress address,
         String id,
         NodeAddress announced,
@@ -45,37 +47,38 @@ record SentinelSight(
         }
     }
 
-    SentinelSight {
+    SentinelState {
         flags = Set.copyOf(flags);
         replicas = List.copyOf(replicas);
     }
 
     /** What a sentinel answers now. */
-    static SentinelSight ask(Wire sentinel, String name, UnaryOperator<NodeAddress> translation) {
+    static SentinelState ask(
+            NodeAddress address, AdminConnection sentinel, String name, UnaryOperator<NodeAddress> translation) {
         Map<String, String> primary = sentinel.askForMap("SENTINEL", "MASTER", name);
         NodeAddress named = address(sentinel.askForList("SENTINEL", "GET-MASTER-ADDR-BY-NAME", name));
-        return new SentinelSight(
-                sentinel.address(),
-                orElse(sentinel, sentinel.address().toString(), "SENTINEL", "MYID"),
+        return new SentinelState(
+                address,
+                orElse(sentinel, address.toString(), "SENTINEL", "MYID"),
                 named,
                 translation.apply(named),
                 flags(primary),
                 Integer.parseInt(primary.getOrDefault("num-other-sentinels", "0")),
-                orElse(sentinel, "", "INFO", "sentinel").contains("sentinel_tilt:1"),
+                "1".equals(new InfoText(orElse(sentinel, "", "INFO", "sentinel")).field("sentinel_tilt")),
                 noQuorum(sentinel, name),
                 replicas(sentinel, name, translation));
     }
 
     /** Whom a sentinel names as the primary now, as servers reach it. */
-    static CompletableFuture<NodeAddress> named(Wire sentinel, String name) {
-        return sentinel.sendForList("SENTINEL", "GET-MASTER-ADDR-BY-NAME", name).thenApply(SentinelSight::address);
+    static CompletableFuture<NodeAddress> named(AdminConnection sentinel, String name) {
+        return sentinel.sendForList("SENTINEL", "GET-MASTER-ADDR-BY-NAME", name).thenApply(SentinelState::address);
     }
 
     private static NodeAddress address(List<String> words) {
         return new NodeAddress(words.get(0), Integer.parseInt(words.get(1)));
     }
 
-    static List<Replica> replicas(Wire sentinel, String name, UnaryOperator<NodeAddress> translation) {
+    static List<Replica> replicas(AdminConnection sentinel, String name, UnaryOperator<NodeAddress> translation) {
         List<Replica> replicas = new ArrayList<>();
         for (Map<String, String> replica : sentinel.askForMaps("SENTINEL", "REPLICAS", name)) {
             NodeAddress announced = new NodeAddress(
@@ -93,7 +96,7 @@ record SentinelSight(
         return Set.of(entry.getOrDefault("flags", "").split(",", -1));
     }
 
-    private static @Nullable String noQuorum(Wire sentinel, String name) {
+    private static @Nullable String noQuorum(AdminConnection sentinel, String name) {
         try {
             sentinel.ask("SENTINEL", "CKQUORUM", name);
             return null;
@@ -102,7 +105,7 @@ record SentinelSight(
         }
     }
 
-    private static String orElse(Wire sentinel, String otherwise, String... words) {
+    private static String orElse(AdminConnection sentinel, String otherwise, String... words) {
         try {
             return sentinel.ask(words);
         } catch (RedisCommandExecutionException e) {

@@ -4,9 +4,9 @@ import io.lettuce.core.ClientOptions;
 import io.lettuce.core.MaintNotificationsConfig;
 
 /** Settings that only later releases of Lettuce know, and whose defaults do harm here. */
-final class LaterSettings {
+final class NewerLettuceOptions {
 
-    private LaterSettings() {}
+    private NewerLettuceOptions() {}
 
     static void applyTo(ClientOptions.Builder options) {
         // Only pays for taking commands out of the middle, which nobody does.

@@ -3,15 +3,16 @@ package dev.lockstep.doctor;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.internal.NoAnswer;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 
 /** What to do about a server that does not serve. */
-final class Silence {
+final class OutageCures {
 
-    private Silence() {}
+    private OutageCures() {}
 
     /** The cure for a server that runs and says why it does not serve; empty for any other. */
     static Optional<String> whileItRuns(Server server) {
@@ -47,15 +48,14 @@ final class Silence {
     }
 
     /** The ways back to a primary for a shard whose primary does not serve; empty if none is known. */
-    static Optional<String> ofPrimary(Facts facts, Copies shard) {
+    static Optional<String> ofPrimary(ObservedFacts facts, ShardServers shard) {
         Server primary = shard.primary();
         if (primary == null || primary.node().reachable()) {
             return Optional.empty();
         }
         return whileItRuns(primary).or(() -> {
             // A server that refuses this user's login, or its address, may well serve others.
-            boolean dead =
-                    String.valueOf(primary.node().problem()).matches("(?s).*(nothing listens|not answer in time).*");
+            boolean dead = NoAnswer.isIn(String.valueOf(primary.node().problem()));
             List<Server> replicas = shard.replicas().stream()
                     .filter(replica -> replica.node().reachable() && replica.keys() >= 0)
                     .toList();
@@ -63,7 +63,7 @@ final class Silence {
                     ? Optional.empty()
                     : replicas.stream()
                             .max(Comparator.comparing((Server replica) -> replica.keys() > 0)
-                                    .thenComparingLong(Silence::offset))
+                                    .thenComparingLong(OutageCures::offset))
                             .map(best -> restartOrPromote(facts, primary, best, replicas));
         });
     }
@@ -73,7 +73,7 @@ final class Silence {
         return info == null ? -1 : info.position().offset();
     }
 
-    private static String restartOrPromote(Facts facts, Server primary, Server best, List<Server> replicas) {
+    private static String restartOrPromote(ObservedFacts facts, Server primary, Server best, List<Server> replicas) {
         ReplicationInfo info = best.node().info();
         String missed = info == null || info.linkDownSeconds() < 0
                 ? "what it has not replicated"
@@ -101,7 +101,7 @@ final class Silence {
      * A sentinel needs no votes for this. It passes over replicas whose link has been down for ten times down-after-milliseconds,
      * and Valkey 9 counts the primary's outage too. So that setting is a day while the sentinel chooses.
      */
-    private static String failOver(Facts facts, Sentinel sentinel) {
+    private static String failOver(ObservedFacts facts, Sentinel sentinel) {
         String group = Objects.requireNonNull(facts.deployment().primaryName());
         String failOver = facts.cli().atSentinel(sentinel.address(), "SENTINEL FAILOVER " + RedisCli.quoted(group));
         String usual = sentinel.group().text(SentinelRules.DOWN_AFTER);
@@ -111,13 +111,13 @@ final class Silence {
                         + sentinel.set(SentinelRules.DOWN_AFTER, usual);
     }
 
-    private static String promote(Facts facts, Server best, List<Server> replicas) {
+    private static String promote(ObservedFacts facts, Server best, List<Server> replicas) {
         if (facts.deployment().mode() == Deployment.Mode.CLUSTER) {
-            List<Copies> voters = facts.shards().stream()
+            List<ShardServers> voters = facts.shards().stream()
                     .filter(shard -> !shard.shard().slots().isEmpty())
                     .toList();
             long answering = voters.stream()
-                    .map(Copies::primary)
+                    .map(ShardServers::primary)
                     .filter(primary -> primary != null && primary.node().reachable())
                     .count();
             return best.line("CLUSTER FAILOVER " + (answering * 2 > voters.size() ? "FORCE" : "TAKEOVER"));

@@ -11,7 +11,7 @@ import java.util.stream.Collectors;
  *
  * @param all first the one that stays if it makes no difference
  */
-record Rivals(Facts facts, List<Server> all) {
+record RivalPrimaries(ObservedFacts facts, List<Server> all) {
 
     /** What leaves one of them as the primary. */
     String cure() {

@@ -6,31 +6,21 @@ import java.util.Set;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** What becomes of a switchover when nodes turn out to be unable to follow the new primary: it is undone if that loses nothing. */
-final class WayBack {
+/**
+ * Undoes a switchover after which some nodes cannot follow the new primary, if that loses nothing.
+ *
+ * @param from the old primary
+ * @param to the new primary
+ * @param out the nodes that cannot follow it
+ */
+record SwitchoverReversal(SwitchoverRun run, NodeAddress from, NodeAddress to, Set<NodeAddress> out) {
+
     /* The new primary takes writes by then, and to go back at once would lose them. But if the old one follows it, the old one
      * has them too, and a second planned switchover, as careful as the first, brings all back to where they could follow. If the
      * old one is itself shut out, or would be of no help, all stays as it is: nothing is lost, but copies are missing, so it is
      * said with the lines that let them follow. */
 
     private static final int TRIES = 3;
-
-    private final SwitchoverRun run;
-    private final NodeAddress from;
-    private final NodeAddress to;
-    private final Set<NodeAddress> out;
-
-    /**
-     * @param from the old primary
-     * @param to the new one
-     * @param out who cannot follow it
-     */
-    WayBack(SwitchoverRun run, NodeAddress from, NodeAddress to, Set<NodeAddress> out) {
-        this.run = run;
-        this.from = from;
-        this.to = to;
-        this.out = out;
-    }
 
     /** Goes back if it can be done, by a second switchover, and says what became of it all. */
     SwitchoverException take(Supplier<Switchover> second) {
@@ -75,7 +65,7 @@ final class WayBack {
 
     private FollowDecision logins(NodeAddress primary) {
         try {
-            return new FollowTrial(run.wires()).decide(from, List.of(primary), out);
+            return new FollowTrial(run.connections()).decide(from, List.of(primary), out);
         } catch (RedisException e) {
             return new FollowDecision(List.of(), List.of(), List.of());
         }

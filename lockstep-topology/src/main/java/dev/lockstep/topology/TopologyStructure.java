@@ -5,7 +5,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** What of a topology is structure: everything but how far offsets have come. Compares by value. */
-record Structure(List<Ownership> shards, List<Part> parts) {
+record TopologyStructure(List<Ownership> shards, List<Part> parts) {
 
     /** What one shard owns. */
     private record Ownership(String shard, List<SlotRange> slots, long epoch) {}
@@ -18,10 +18,10 @@ record Structure(List<Ownership> shards, List<Part> parts) {
             boolean reachable,
             @Nullable String runId,
             boolean promotable,
-            @Nullable Telling telling) {}
+            @Nullable Replication replication) {}
 
     /** What a node told of itself that only changes when something happens to it. */
-    private record Telling(
+    private record Replication(
             Role role,
             String history,
             @Nullable String parent,
@@ -30,7 +30,7 @@ record Structure(List<Ownership> shards, List<Part> parts) {
             boolean syncing,
             @Nullable NodeAddress follows) {}
 
-    static Structure of(List<Shard> shards) {
+    static TopologyStructure of(List<Shard> shards) {
         List<Ownership> owners = new ArrayList<>();
         List<Part> parts = new ArrayList<>();
         for (Shard shard : shards) {
@@ -42,7 +42,7 @@ record Structure(List<Ownership> shards, List<Part> parts) {
                 parts.add(part(shard.name(), false, replica));
             }
         }
-        return new Structure(List.copyOf(owners), List.copyOf(parts));
+        return new TopologyStructure(List.copyOf(owners), List.copyOf(parts));
     }
 
     private static Part part(String shard, boolean primary, Node node) {
@@ -54,11 +54,11 @@ record Structure(List<Ownership> shards, List<Part> parts) {
                 node.reachable(),
                 node.runId(),
                 node.promotable(),
-                info == null ? null : telling(info));
+                info == null ? null : replication(info));
     }
 
-    private static Telling telling(ReplicationInfo info) {
-        return new Telling(
+    private static Replication replication(ReplicationInfo info) {
+        return new Replication(
                 info.role(),
                 info.position().history(),
                 info.parentHistory(),

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 
 /** Switchovers after which a node cannot follow the new primary, for a reason that could not be seen before. */
 @Tag("long")
-class WayBackIT {
+class SwitchoverReversalIT {
 
     private static final String SECRET = "data-secret";
 

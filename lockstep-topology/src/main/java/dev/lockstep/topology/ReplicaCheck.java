@@ -3,12 +3,12 @@ package dev.lockstep.topology;
 import org.jspecify.annotations.Nullable;
 
 /** Whether a replica is a copy that may take over: a pure function of what it and its primary say of themselves. */
-final class CopyCheck {
+final class ReplicaCheck {
 
     /** Further behind than this, it would take longer to catch up than writes should wait. */
     static final long FAR_BEHIND = 16L << 20;
 
-    private CopyCheck() {}
+    private ReplicaCheck() {}
 
     /** What speaks against a replica, in words that follow "it"; null if nothing does. */
     static @Nullable String objection(

@@ -19,16 +19,16 @@ import org.jspecify.annotations.Nullable;
  * @param sentinels those that answered
  * @param cli for lines that people type
  */
-record GroupSight(
+record GroupState(
         String name,
         NodeAddress primary,
         Map<NodeAddress, ReplicationInfo> told,
         Map<NodeAddress, String> silent,
         Set<NodeAddress> unreached,
-        List<SentinelSight> sentinels,
+        List<SentinelState> sentinels,
         RedisCli cli) {
 
-    GroupSight {
+    GroupState {
         told = Map.copyOf(told);
         silent = Map.copyOf(silent);
         unreached = Set.copyOf(unreached);
@@ -38,7 +38,7 @@ record GroupSight(
     /** Every replica that some sentinel lists, in its order. */
     Set<NodeAddress> replicas() {
         Set<NodeAddress> all = new LinkedHashSet<>();
-        for (SentinelSight sentinel : sentinels) {
+        for (SentinelState sentinel : sentinels) {
             sentinel.replicas().forEach(replica -> all.add(replica.address()));
         }
         all.remove(primary);
@@ -49,7 +49,7 @@ record GroupSight(
     Electorate electorate() {
         Set<String> ids = new HashSet<>();
         int others = 0;
-        for (SentinelSight sentinel : sentinels) {
+        for (SentinelState sentinel : sentinels) {
             ids.add(sentinel.id());
             others = Math.max(others, sentinel.others());
         }
@@ -61,7 +61,7 @@ record GroupSight(
 
     /** The lines that have all sentinels forget who is gone for good. */
     List<String> forgetting() {
-        return cli.forget(name, sentinels.stream().map(SentinelSight::address).toList());
+        return cli.forget(name, sentinels.stream().map(SentinelState::address).toList());
     }
 
     /** The primary and the replicas that have a link to theirs. */
@@ -93,9 +93,9 @@ record GroupSight(
 
     /** A sentinel that takes a replica for dead which answers here; null if there is none. */
     @Nullable
-    SentinelSight blindTo(NodeAddress replica) {
-        for (SentinelSight sentinel : sentinels) {
-            List<SentinelSight.Replica> seen = sentinel.replicas().stream()
+    SentinelState blindTo(NodeAddress replica) {
+        for (SentinelState sentinel : sentinels) {
+            List<SentinelState.Replica> seen = sentinel.replicas().stream()
                     .filter(each -> each.address().equals(replica))
                     .toList();
             boolean dead = !seen.isEmpty()
@@ -124,11 +124,11 @@ record GroupSight(
 
     /** Where servers reach a node. */
     NodeAddress announced(NodeAddress node) {
-        for (SentinelSight sentinel : sentinels) {
+        for (SentinelState sentinel : sentinels) {
             if (sentinel.primary().equals(node)) {
                 return sentinel.announced();
             }
-            for (SentinelSight.Replica replica : sentinel.replicas()) {
+            for (SentinelState.Replica replica : sentinel.replicas()) {
                 if (replica.address().equals(node)) {
                     return replica.announced();
                 }

@@ -1,0 +1,83 @@
+package dev.lockstep.topology;
+
+import dev.lockstep.topology.internal.AdminConnection;
+import io.lettuce.core.RedisClient;
+import io.lettuce.core.RedisURI;
+import io.lettuce.core.codec.StringCodec;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
+
+/** One {@link AdminConnection} to each server of a deployment, opened when it is first used. Not thread-safe. */
+final class AdminConnections implements AutoCloseable {
+
+    private static final Duration CLOSED = Duration.ofSeconds(1);
+
+    private final TopologyWatcher watcher;
+    private final @Nullable String name;
+    private final Map<NodeAddress, AdminConnection> dataNodes = new HashMap<>();
+    private final Map<NodeAddress, AdminConnection> sentinels = new HashMap<>();
+
+    /** @param name what data nodes show of these connections in {@code CLIENT LIST}; null for the deployment's own name */
+    AdminConnections(TopologyWatcher watcher, @Nullable String name) {
+        this.watcher = watcher;
+        this.name = name;
+    }
+
+    Deployment deployment() {
+        return watcher.deployment();
+    }
+
+    AdminConnection dataNode(NodeAddress address) {
+        return dataNodes.computeIfAbsent(address, this::another);
+    }
+
+    /** A further connection to a data node, which the caller closes. */
+    AdminConnection another(NodeAddress address) {
+        RedisURI uri = deployment().dataNode(address);
+        if (name != null) {
+            uri.setClientName(name);
+        }
+        return connection(address.toString(), watcher.client(), uri, ConnectionStyle.toDataNode(deployment()));
+    }
+
+    AdminConnection sentinel(NodeAddress address) {
+        return sentinels.computeIfAbsent(
+                address,
+                a -> connection(
+                        "sentinel " + a,
+                        watcher.sentinelClient(),
+                        deployment().sentinelNode(a),
+                        ConnectionStyle.toSentinel(deployment())));
+    }
+
+    private AdminConnection connection(String server, RedisClient client, RedisURI uri, ConnectionStyle style) {
+        // The connection lives for seconds. Credentials that are renewed meanwhile would be sent into its transactions.
+        Credentials.neverRenew(uri);
+        return new AdminConnection(
+                server,
+                () -> client.connectAsync(StringCodec.UTF8, uri),
+                deployment().connectTimeout(),
+                failure -> Problem.of(failure, style).text());
+    }
+
+    /** The sentinels that were spoken to so far. */
+    List<NodeAddress> sentinels() {
+        return List.copyOf(sentinels.keySet());
+    }
+
+    @Override
+    public void close() {
+        List<AdminConnection> all = new ArrayList<>(dataNodes.values());
+        all.addAll(sentinels.values());
+        CompletableFuture.allOf(all.stream().map(AdminConnection::close).toArray(CompletableFuture<?>[]::new))
+                .orTimeout(CLOSED.toMillis(), TimeUnit.MILLISECONDS)
+                .exceptionally(late -> null)
+                .join();
+    }
+}

@@ -1,0 +1,161 @@
+package dev.lockstep.topology;
+
+import dev.lockstep.topology.internal.NoAnswer;
+import io.lettuce.core.RedisConnectionException;
+import io.lettuce.core.api.StatefulConnection;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionStage;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Polls one server on its own connection, one poll at a time. {@code C} is the type of the connection, {@code A} that of an answer.
+ *
+ * <p>Belongs to the watcher's thread and never waits. A server that is frozen or behind a half-open socket is marked unreachable
+ * after the socket timeout, and gets a new connection after the connect timeout.
+ */
+abstract class ServerProbe<C extends StatefulConnection<String, String>, A> implements ProbeConnection.Events<C> {
+
+    final NodeAddress address;
+    final ProbeContext context;
+    final ProbeConnection<C> link;
+    private final ConnectionStyle style;
+
+    /** Identifies the poll that is under way; null between polls. */
+    private @Nullable Object poll;
+
+    private long polledAt;
+    private boolean pollNow;
+    private boolean tried;
+    private @Nullable Problem problem = Problem.late(Node.NOT_ASKED);
+
+    ServerProbe(NodeAddress address, ProbeContext context, ConnectionStyle style, Supplier<CompletionStage<C>> opener) {
+        this.address = address;
+        this.context = context;
+        this.style = style;
+        this.link = new ProbeConnection<>(opener, context.owner(), this);
+    }
+
+    /** Sends the commands of one poll. */
+    abstract CompletableFuture<A> ask(C connection, long now, boolean urgent);
+
+    /** Takes the answer to the latest poll, and calls {@link #succeeded} or {@code failed}. */
+    abstract void answered(A answer);
+
+    /** Takes the failure of the latest poll. The connection reports its loss as well, but an error reply arrives only here. */
+    void unanswered(Throwable why) {
+        failed(why);
+    }
+
+    /**
+     * Sends a poll that is due, or checks whether the present one is late. Returns when to call again.
+     *
+     * @param urgent whether the shard of a data node may be failing over, so that its slot map is wanted too
+     */
+    long duty(long now, long interval, boolean urgent) {
+        long due = link.duty(now);
+        C connection = link.connection();
+        if (connection == null) {
+            return due;
+        }
+        if (poll != null) {
+            return checkDelay(now);
+        }
+        if (pollNow || now - polledAt >= interval) {
+            Object mine = new Object();
+            poll = mine;
+            polledAt = now;
+            pollNow = false;
+            CompletableFuture<A> unused = ask(connection, now, urgent)
+                    .whenComplete((answer, failure) -> context.owner().execute(() -> ended(mine, answer, failure)));
+            return now + context.socketTimeout();
+        }
+        return polledAt + interval;
+    }
+
+    private long checkDelay(long now) {
+        long suspicious = polledAt + context.socketTimeout();
+        long hopeless = polledAt + Math.max(context.connectTimeout(), 2 * context.socketTimeout());
+        if (now >= hopeless) {
+            link.drop(new RedisConnectionException(NoAnswer.LATE));
+            return now;
+        }
+        if (now >= suspicious) {
+            failed(Problem.late(
+                    "no answer within " + context.deployment().socketTimeout().toMillis() + " ms"));
+            return hopeless;
+        }
+        return suspicious;
+    }
+
+    private void ended(Object mine, @Nullable A answer, @Nullable Throwable failure) {
+        if (poll != mine) {
+            return;
+        }
+        poll = null;
+        if (answer != null) {
+            answered(answer);
+        } else {
+            unanswered(failure == null ? new IllegalStateException("no answer") : failure);
+        }
+    }
+
+    void succeeded() {
+        problem = null;
+        tried = true;
+        link.healthy();
+    }
+
+    void failed(Throwable why) {
+        failed(Problem.of(why, style));
+    }
+
+    void failed(Problem why) {
+        problem = why;
+        tried = true;
+    }
+
+    /** Makes the next poll due at once. */
+    void pollNow() {
+        pollNow = true;
+    }
+
+    /** When the latest poll was sent. */
+    long polledAt() {
+        return polledAt;
+    }
+
+    NodeAddress address() {
+        return address;
+    }
+
+    boolean reachable() {
+        return problem == null;
+    }
+
+    /** Whether the server has answered or failed at least once. */
+    boolean tried() {
+        return tried;
+    }
+
+    @Nullable
+    Problem problem() {
+        return problem;
+    }
+
+    @Override
+    public void up(C connection) {
+        poll = null;
+        pollNow = true;
+    }
+
+    @Override
+    public void down(Throwable why) {
+        poll = null;
+        failed(why);
+    }
+
+    void close() {
+        link.close();
+    }
+}
