@@ -32,8 +32,8 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Asks single servers for what a topology does not tell, each on a connection that stays open until the watcher is closed. What
- * one refuses is remembered beside what it answers.
+ * Asks single servers for facts that a topology lacks. Each connection stays open until the watcher is closed. A server's refusals are
+ * recorded beside its answers.
  */
 final class Asker {
 
@@ -188,7 +188,7 @@ final class Asker {
         return String.valueOf(fields.get(fields.indexOf(name) + 1));
     }
 
-    /** By how many milliseconds the server's clock is ahead; the way there and back is counted in. */
+    /** By how many milliseconds the server's clock is ahead; the network's delay is included. */
     private static long ahead(List<String> time) {
         return Long.parseLong(time.get(0)) * 1_000 + Long.parseLong(time.get(1)) / 1_000 - System.currentTimeMillis();
     }

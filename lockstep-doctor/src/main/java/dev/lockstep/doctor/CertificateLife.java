@@ -11,7 +11,7 @@ import java.time.Duration;
 record CertificateLife(Duration left, Duration whole) {
 
     private static final Duration SOON = Duration.ofDays(14);
-    /** Whoever renews by itself begins earlier, also where a certificate is valid for a day only. */
+    /** Automatic renewal begins before the last sixth of the validity, even for a certificate that is valid for one day. */
     private static final int LAST_PART = 6;
 
     boolean hasEnded() {

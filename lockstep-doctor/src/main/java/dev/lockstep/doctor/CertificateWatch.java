@@ -20,10 +20,9 @@ import org.jspecify.annotations.Nullable;
 /** Notes in every TLS handshake until when the certificate of the server is valid. */
 final class CertificateWatch implements NettyCustomizer {
 
-    /** When a certificate is valid. */
     private record Validity(Instant from, Instant until) {
 
-        /** Of one that the handshake failed for: when it ended is not told. */
+        /** Stands for an expired certificate that failed the handshake, whose dates are unknown. */
         static final Validity ENDED = new Validity(Instant.EPOCH, Instant.EPOCH);
 
         CertificateLife at(Instant now) {
@@ -33,7 +32,7 @@ final class CertificateWatch implements NettyCustomizer {
 
     private final Map<NodeAddress, Validity> seen = new ConcurrentHashMap<>();
 
-    /** By the addresses at which servers were called. */
+    /** The certificates by the address at which each server was contacted. */
     Map<NodeAddress, CertificateLife> seen(Instant now) {
         Map<NodeAddress, CertificateLife> lives = new TreeMap<>();
         seen.forEach((server, validity) -> lives.put(server, validity.at(now)));

@@ -14,7 +14,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Stream;
 
-/** Whether a Redis Cluster serves all slots, and its nodes agree on whose they are. */
+/** Whether a Redis Cluster serves all slots, and its nodes agree on their owners. */
 final class ClusterRules {
 
     private static final int MAJORITY_NEEDS = 3;
@@ -31,13 +31,13 @@ final class ClusterRules {
 
     private ClusterRules() {}
 
-    /** Whether its shards are known. */
+    /** Whether the deployment is a cluster whose shards are known. */
     private static boolean isCluster(ObservedFacts facts) {
         return facts.deployment().mode() == Deployment.Mode.CLUSTER
                 && facts.problem().isEmpty();
     }
 
-    /** The line that settles whose slots are. It waits for a node that hangs, and would give away the slots of a dead one. */
+    /** The command that settles the slots' owners. It waits for a node that hangs, and would give away the slots of a dead one. */
     private static String fix(ObservedFacts facts) {
         boolean allAnswer = facts.topology().shards().stream()
                 .flatMap(shard -> Stream.concat(Stream.ofNullable(shard.primary()), shard.replicas().stream()))

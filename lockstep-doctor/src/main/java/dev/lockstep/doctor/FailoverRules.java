@@ -36,7 +36,7 @@ final class FailoverRules {
                         "Wait for the failover that is under way; if there is none, see the other findings");
             }
             if (!facts.problem().isEmpty() || hasJustTakenOver(shard)) {
-                continue; // nobody knows who should be what
+                continue; // the right roles are unknown
             }
             List<Server> rivals =
                     shard.all().filter(server -> says(server, Role.PRIMARY)).toList();

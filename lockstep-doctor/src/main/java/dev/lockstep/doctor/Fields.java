@@ -3,7 +3,7 @@ package dev.lockstep.doctor;
 import dev.lockstep.topology.internal.InfoText;
 import java.util.Map;
 
-/** Names and values as a server tells them, in its {@code INFO} or its settings. A name that it does not know has no value. */
+/** Names and values from a server's reply, such as its {@code INFO} or its settings. A name that it does not know has no value. */
 record Fields(Map<String, String> values) {
 
     static final Fields NONE = new Fields(Map.of());

@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
  *
  * @param code names the rule, such as {@code no-replica}; stays the same over releases
  * @param where what it is about, for people: a server, a shard or {@code the deployment}
- * @param shard whose it is; null if that of none, or of several
+ * @param shard the name of the shard that it is about; null if about none, or several
  * @param server the address of the server that it is about; null if about none, or several
  * @param seen what the servers said
  * @param matters what is lost or old because of it, and when

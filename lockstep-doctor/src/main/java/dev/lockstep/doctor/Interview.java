@@ -21,7 +21,7 @@ import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Asks all servers of a deployment at the same time what some rules want to know. */
+/** Asks all servers of a deployment at the same time the questions that some rules need. */
 final class Interview {
 
     private static final String NOT_REACHED = "it is not reached";
@@ -41,11 +41,11 @@ final class Interview {
     }
 
     /**
-     * What they answer now.
+     * Collects the servers' present answers.
      *
      * @param now monotonic nanoseconds
-     * @param patient whether those are asked, too, that did not answer the topology just now: a server that is late is not
-     *     dead, but to find that out takes time
+     * @param patient whether to ask also the servers that have just missed the watcher's poll. A late server is not dead, but finding
+     *     that out takes time
      */
     ObservedFacts facts(Set<Question> wanted, boolean patient, long now) {
         Set<Question> questions = EnumSet.copyOf(wanted);
@@ -123,7 +123,7 @@ final class Interview {
                 : CompletableFuture.completedFuture(asker.silent(where, view, NOT_REACHED));
     }
 
-    /** Where the primary is said to be: by the URI, or by most sentinels that answer. Null if nobody says it. */
+    /** The primary's address according to the URI, or to most sentinels that answer. Null if none is named. */
     private @Nullable NodeAddress named(List<SentinelView> sentinels) {
         if (deployment.mode() == Deployment.Mode.STANDALONE) {
             return deployment.seeds().get(0);
@@ -141,8 +141,8 @@ final class Interview {
     }
 
     /**
-     * With a primary that has been away since before anybody looked in its own place. It never said what it is, so the watcher
-     * counts it among the replicas: it is the one that is named, or the only one that is silent.
+     * Restores the role of a primary that has been down since before the watcher started. It never reported its role, so the watcher
+     * counts it among the replicas. It is the node that is named as the primary, or the only silent one.
      */
     static Shard placed(Shard shard, @Nullable NodeAddress named) {
         if (shard.primary() != null) {

@@ -4,13 +4,13 @@ import java.util.List;
 import java.util.function.Predicate;
 
 /**
- * A fault of released servers that loses data, or keeps replicas or sentinels from their work, as the notes of the release say
- * that mended it.
+ * A fault of released servers that loses data, or keeps replicas or sentinels from their work, according to the notes of the release that
+ * fixed it.
  *
- * @param mended the first release of its line without it; other lines have rows of their own
- * @param severity a note if it takes a rare accident, too
- * @param shows in which data nodes that run such a release; no data node if {@code sentinels}
- * @param sentinels whether it is one of sentinels
+ * @param fixedIn the first release of its line without the bug; other lines have rows of their own
+ * @param severity a note if the bug also needs a rare accident
+ * @param shows selects the affected data nodes among those with such a release; none if {@code sentinels}
+ * @param sentinels whether the bug affects sentinels
  * @param what happens, in one sentence
  */
 record KnownBug(Release fixedIn, Severity severity, Predicate<Server> shows, boolean sentinels, String what) {

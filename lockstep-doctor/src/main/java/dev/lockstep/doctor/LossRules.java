@@ -21,7 +21,7 @@ final class LossRules {
     private static final long LATE_SECONDS = 10;
     /** How long a replica may be away, for a restart or a cut, without having to copy everything. */
     private static final long ABSENCE_SECONDS = 60;
-    /** For how long a connection is cut that nobody notices, but for the copy that follows. */
+    /** The length of a short loss of the connection, which shows only by the full copy that follows. */
     private static final long CUT_SECONDS = 5;
     /** Less than this is copied in some seconds. */
     private static final long MUCH_DATA = 1L << 30;

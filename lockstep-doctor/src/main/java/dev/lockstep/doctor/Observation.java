@@ -24,9 +24,9 @@ import org.jspecify.annotations.Nullable;
 public final class Observation implements AutoCloseable {
 
     private static final int THREADS = 2;
-    /** Whoever is there answers or fails much sooner; a JVM that has just started may be slow to notice. */
+    /** A running server answers or fails much sooner, but a JVM that has just started may be slow to notice. */
     private static final Duration TIME_TO_ASK = Duration.ofSeconds(10);
-    /** A primary may name a replica by an address under which nobody knows it. */
+    /** A primary may name a replica by an address that the watcher never lists. */
     private static final Duration TIME_TO_LIST = Duration.ofSeconds(2);
 
     private static final long POLL_MILLIS = 20;
@@ -60,21 +60,18 @@ public final class Observation implements AutoCloseable {
         watcher.awaitPrimary();
     }
 
-    /** Of the deployment; ends with this. */
+    /** The deployment's watcher; it ends with this observation. */
     public TopologyWatcher watcher() {
         return watcher;
     }
 
-    /** What is known now. The first time it waits, not long, until everybody was asked. */
+    /** The present state. The first call waits briefly until every server was asked. */
     public Snapshot snapshot() {
         ObservedFacts facts = look(Rule.present(), false);
         return snapshot(facts, Rule.findings(Rule.present(), facts));
     }
 
-    /**
-     * The same without what passes by itself, such as an answer that comes late or a slot that moves: all that is found was so
-     * a second before, too.
-     */
+    /** As {@link #snapshot}, without brief states such as a late answer or a moving slot: each finding held a second earlier too. */
     public Snapshot settledSnapshot() {
         ObservedFacts first = look(Rule.present(), false);
         if (Rule.findings(Rule.present(), first).isEmpty() && mayMissAReplica(first)) {
@@ -89,7 +86,7 @@ public final class Observation implements AutoCloseable {
         return snapshot(now, Rule.lasting(Rule.present(), now, first));
     }
 
-    /** Between two failing copies a replica is in no list of its primary, and without sentinels nobody else remembers it. */
+    /** Between two failing copies a replica is in no list of its primary, and without sentinels no other server remembers it. */
     private boolean mayMissAReplica(ObservedFacts facts) {
         return deployment.mode() == Deployment.Mode.STANDALONE
                 && facts.shards().stream().anyMatch(ShardServers::repeatsFullCopies);
@@ -103,7 +100,7 @@ public final class Observation implements AutoCloseable {
             if (Thread.currentThread().isInterrupted()) {
                 throw e;
             }
-            // Those that are there are examined all the same; a finding says why there is none
+            // The servers that answer are examined anyway. A finding says why there is no primary.
         }
         ObservedFacts first = look(Rule.present(), true);
         pause(SECOND_LOOK_MILLIS);
@@ -155,7 +152,7 @@ public final class Observation implements AutoCloseable {
                         .allMatch(Node::isAsked);
     }
 
-    /** Whether every replica is known that a primary tells of. In a cluster its map tells of all of them. */
+    /** Whether the topology has every replica that a primary lists. In a cluster the slot map lists them all. */
     private boolean isListed() {
         return deployment.mode() == Deployment.Mode.CLUSTER
                 || watcher.seen().shards().stream().allMatch(this::isListed);

@@ -14,14 +14,14 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * All that the servers of a deployment told at one moment.
+ * All that the servers of a deployment reported at one moment.
  *
  * @param askedAt monotonic nanoseconds
- * @param topology of which the shards are
+ * @param topology the topology that the shards come from
  * @param problem why the deployment never had a verified primary; empty if it had
  * @param shards with all servers that are known, those that do not answer as well
  * @param electorate of all sentinels, also where a rule sees only those that answer
- * @param certificates of those that speak TLS
+ * @param certificates those of the servers that use TLS
  */
 record ObservedFacts(
         Deployment deployment,
@@ -43,7 +43,7 @@ record ObservedFacts(
         return servers().filter(Server::isPrimary);
     }
 
-    /** Those of the shard of one of these servers. */
+    /** The target settings of this server's shard. */
     TargetSettings targets(Server server) {
         return new TargetSettings(shards.stream()
                 .filter(shard -> shard.name().equals(server.where().shard()))
@@ -55,7 +55,6 @@ record ObservedFacts(
         return new WriteCheck(server, targets(server));
     }
 
-    /** Everybody's answers. */
     Stream<Answers> answers() {
         return Stream.concat(servers().map(Server::answers), sentinels.stream().map(Sentinel::answers));
     }
@@ -65,7 +64,7 @@ record ObservedFacts(
         return RedisCli.of(deployment);
     }
 
-    /** Whether all of it is on this machine, where an outage takes everything anyway and nobody listens on the wire. */
+    /** Whether all servers are on this machine, where an outage hits all anyway and no traffic crosses a network. */
     boolean isLocal() {
         return servers().map(Server::address).allMatch(NodeAddress::isLoopback)
                 && sentinels.stream().map(Sentinel::address).allMatch(NodeAddress::isLoopback);

@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Optional;
 
-/** What to do about a server that does not serve. */
+/** The cures for a server that does not serve. */
 final class OutageCures {
 
     private OutageCures() {}

@@ -11,7 +11,7 @@ final class Promotion {
 
     private Promotion() {}
 
-    /** Lines that tell servers an address are not run as they are where that address is only the doctor's own way there. */
+    /** Comments out commands that give servers an address, if the URI translates addresses: servers may not reach it. */
     static String addressed(ObservedFacts facts, String lines) {
         return !facts.isTranslated()
                 ? lines
@@ -30,8 +30,8 @@ final class Promotion {
     /**
      * Has all sentinels that answer name this primary. Empty if they do, or if there is only one.
      *
-     * <p>It is the message by which sentinels tell each other of a failover. SENTINEL REMOVE and MONITOR would do as well, but
-     * they drop the group's settings, among them a password that no sentinel tells.
+     * <p>It is the message by which sentinels tell each other of a failover. SENTINEL REMOVE and MONITOR would do as well, but they drop
+     * the group's settings, among them a password that no sentinel shows.
      */
     static String announce(ObservedFacts facts, NodeAddress primary) {
         List<Sentinel> all = facts.sentinels().stream()

@@ -1,13 +1,13 @@
 package dev.lockstep.doctor;
 
-/** What servers are asked, and the right that it needs. */
+/** The questions that the doctor asks servers, each with the ACL permission that it needs. */
 enum Question {
     INFO("+info"),
     SETTINGS("+config|get"),
     CLOCK("+time"),
     COMMANDS("+command|info"),
     USERS("+acl|list"),
-    /** Asked only of a node of a cluster that has some. */
+    /** Asked only of a node of a cluster that has functions. */
     FUNCTIONS("+function|list"),
     MAP("+cluster|nodes"),
     STATE("+cluster|info"),

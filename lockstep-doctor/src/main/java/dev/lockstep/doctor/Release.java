@@ -7,7 +7,7 @@ import java.util.regex.Pattern;
 /**
  * The release of a server, such as Redis 7.0.15.
  *
- * @param line the first two numbers, of 7.0.15 the 700: what comes behind changes no format
+ * @param line the first two numbers, of 7.0.15 the 700: the third number changes no format
  * @param patch the third number
  */
 record Release(String product, int line, int patch) {
@@ -22,7 +22,7 @@ record Release(String product, int line, int patch) {
 
     static final Comparator<Release> BY_PATCH = Comparator.comparingInt(Release::patch);
 
-    /** Of an INFO. Valkey tells the release of Redis with which it is compatible, too. */
+    /** Reads the release from INFO. Valkey also reports the release of Redis with which it is compatible. */
     static Release of(Fields info) {
         String valkey = info.text("valkey_version");
         return valkey.isEmpty() ? parse("Redis", info.text("redis_version")) : parse("Valkey", valkey);

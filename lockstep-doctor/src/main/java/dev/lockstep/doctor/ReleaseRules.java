@@ -78,7 +78,6 @@ final class ReleaseRules {
         });
     }
 
-    /** A server and what it runs. */
     private record Running(Place where, Release release) {}
 
     private static Stream<Running> concerned(KnownBug bug, ObservedFacts facts) {

@@ -15,7 +15,7 @@ import java.util.stream.Stream;
 public record Report(String deployment, int servers, List<Finding> findings, List<NotChecked> notChecked) {
 
     static Report of(ObservedFacts facts, List<Finding> findings) {
-        // Whoever is down has a finding of its own
+        // A server that is down has a finding of its own.
         List<Answers> told = Stream.concat(
                         facts.servers()
                                 .filter(server -> server.node().reachable()

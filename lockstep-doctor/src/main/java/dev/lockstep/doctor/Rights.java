@@ -36,7 +36,7 @@ enum Rights {
         return Objects.requireNonNullElse(deployment.username(), "default");
     }
 
-    /** The same cure, with lines that another user can run unless the doctor's own is known to do. */
+    /** The same cure, with lines that another user can run unless the doctor's own user is known to have the permission. */
     static String forAdmin(ObservedFacts facts, String cure) {
         Deployment deployment = facts.deployment();
         boolean needed = facts.servers().anyMatch(server -> server.rights() == LOOKS)

@@ -9,11 +9,11 @@ import java.util.stream.Collectors;
 /**
  * Servers of one group that each say that they are its primary, and which of them has the data.
  *
- * @param all first the one that stays if it makes no difference
+ * @param all the rivals; the first stays the primary if the choice makes no difference
  */
 record RivalPrimaries(ObservedFacts facts, List<Server> all) {
 
-    /** What leaves one of them as the primary. */
+    /** The cure that leaves one of them as the primary. */
     String cure() {
         if (all.stream().anyMatch(server -> server.keys() < 0)) {
             return "Which of them has the data is not known while one is loading, or does not answer INFO. Ask again later";

@@ -9,13 +9,13 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * One thing that is looked at: a pure function of what the servers told.
+ * One check of the doctor: a pure function of the servers' answers.
  *
  * @param code names it in findings; stays the same over releases
- * @param passing whether what it finds is so at present and may pass by itself, so that only what lasts is told. {@code status}
- *     shows such findings by their {@code seen} alone, which therefore names the server
- * @param settles whether it is only worth knowing where a server of the shard has just been started: that one may be on its way
- * @param needs what servers must have answered; those that did not are left out. With no needs, everybody is there
+ * @param passing whether its findings may pass by themselves, so that only lasting ones are reported. {@code status} shows such findings
+ *     by their {@code seen} alone, which therefore names the server
+ * @param settles whether its findings are only notes while a server of the shard has just started, and may still be catching up
+ * @param needs the questions that a server must have answered to be checked. With no needs, every server is checked
  */
 record Rule(String code, boolean passing, boolean settles, Set<Question> needs, Look look) {
 
@@ -27,17 +27,17 @@ record Rule(String code, boolean passing, boolean settles, Set<Question> needs, 
         void at(ObservedFacts facts, Notes notes);
     }
 
-    /** About how a deployment is set up. */
+    /** A rule about how a deployment is set up. */
     static Rule of(String code, Set<Question> needs, Look look) {
         return new Rule(code, false, false, needs, look);
     }
 
-    /** About what is wrong at present. */
+    /** A rule about what is wrong at present. */
     static Rule now(String code, Set<Question> needs, Look look) {
         return new Rule(code, true, false, needs, look);
     }
 
-    /** The same, about what is so for some seconds after a start. */
+    /** The same rule, for a state that is normal for some seconds after a start. */
     Rule settling() {
         return new Rule(code, passing, true, needs, look);
     }
@@ -56,7 +56,7 @@ record Rule(String code, boolean passing, boolean settles, Set<Question> needs, 
                 .toList();
     }
 
-    /** Those about what is wrong at present. */
+    /** The rules about what is wrong at present. */
     static List<Rule> present() {
         return all().stream().filter(Rule::passing).toList();
     }
@@ -74,8 +74,8 @@ record Rule(String code, boolean passing, boolean settles, Set<Question> needs, 
     }
 
     /**
-     * The same without what passes by itself, such as an answer that comes late. The findings about a replica count as one:
-     * a replica whose full copy fails again and again is silent at one moment, and without a link at the next.
+     * As {@code findings}, without what passes by itself, such as an answer that comes late. The findings about a replica count as one: a
+     * replica whose full copy fails again and again is silent at one moment, and without a link at the next.
      */
     static List<Finding> lasting(List<Rule> rules, ObservedFacts facts, ObservedFacts before) {
         ObservedFacts since = facts.since(before);
@@ -114,7 +114,7 @@ record Rule(String code, boolean passing, boolean settles, Set<Question> needs, 
                 .anyMatch(Server::isNew);
     }
 
-    /** Takes down what one rule finds. */
+    /** Collects the findings of one rule. */
     record Notes(String code, List<Finding> findings) {
 
         void note(Place where, String seen, String matters, String cure) {

@@ -34,7 +34,7 @@ final class SamenessRules {
 
     private SamenessRules() {}
 
-    /** Each copy may be the next primary, and all others must then be let in there. */
+    /** Each node may be the next primary, and must then accept the logins of all others. */
     private static void passwords(ObservedFacts facts, Notes notes) {
         for (ShardServers shard : facts.shards()) {
             Trials.Logins logins = facts.tried().logins().getOrDefault(shard.name(), Trials.Logins.FINE);

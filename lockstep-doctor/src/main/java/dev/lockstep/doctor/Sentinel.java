@@ -6,10 +6,10 @@ import dev.lockstep.topology.SentinelView;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One sentinel, and what it told of the group.
+ * One sentinel, and what it reported about the group.
  *
- * @param view its word, as the topology has it
- * @param named whom it names as the primary, by the address under which that server is known; null if it names nobody
+ * @param view its last answer, as the topology has it
+ * @param named the primary that it names, by the address that the topology uses; null if it names none
  * @param cli for lines that people type
  * @param info its {@code INFO}
  * @param group its {@code SENTINEL MASTER}

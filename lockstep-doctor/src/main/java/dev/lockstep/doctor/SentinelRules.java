@@ -18,7 +18,7 @@ final class SentinelRules {
 
     static final String DOWN_AFTER = "down-after-milliseconds";
     private static final int ENOUGH = 3;
-    /** Until a sentinel connects to a new primary. */
+    /** How long a sentinel may take to connect to a new primary. */
     private static final long SLOW_TO_CONNECT_MILLIS = 1_000;
 
     private static final long USUAL_MILLIS = 5_000;
@@ -40,7 +40,7 @@ final class SentinelRules {
 
     private SentinelRules() {}
 
-    /** What to do about sentinels that are missed. */
+    /** What to do about sentinels that are missing. */
     private static String missed(ObservedFacts facts) {
         Electorate electorate = facts.electorate();
         Cure cure = new Cure()
@@ -118,7 +118,7 @@ final class SentinelRules {
         }
     }
 
-    /** A sentinel that has only been disconnected for a moment, as after every failover, has none yet. */
+    /** A sentinel that has only been disconnected for a moment, as after every failover, has no doubts yet. */
     private static void doubts(ObservedFacts facts, Notes notes) {
         facts.sentinels().stream()
                 .filter(sentinel ->
@@ -131,7 +131,7 @@ final class SentinelRules {
                         "See whether it reaches the primary, and has its password (auth-pass)"));
     }
 
-    /** Those that came back as somebody else, so that nobody can bring back who they were. */
+    /** Finds the old ids of sentinels that restarted with a new id. An old id cannot be brought back. */
     private static void deadSentinels(ObservedFacts facts, Notes notes) {
         Electorate electorate = facts.electorate();
         if (electorate.answering() > 0 && electorate.replaced() > 0) {
@@ -160,7 +160,7 @@ final class SentinelRules {
         }
     }
 
-    /** A sentinel tells this only when it writes, and the doctor changes no file. */
+    /** A sentinel reports an unwritable file only when it writes, and the doctor changes no file. */
     private static void file(ObservedFacts facts, Notes notes) {
         String lines = facts.sentinels().stream()
                 .filter(sentinel -> sentinel.view().reachable())

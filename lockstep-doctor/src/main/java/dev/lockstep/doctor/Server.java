@@ -13,7 +13,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One data node, and what it told of itself.
+ * One data node, and what it reported about itself.
  *
  * @param node as the topology has it
  * @param cli for lines that people type
@@ -23,7 +23,7 @@ import org.jspecify.annotations.Nullable;
  * @param written how many bytes a second it writes to its replication stream
  * @param clockAhead by how many milliseconds its clock is ahead of the one here
  * @param unknown commands that it does not know under their usual names
- * @param slots whom it names as their owners; null without a cluster
+ * @param slots the slots' owners according to this node; null without a cluster
  * @param shutOut whether it takes its Redis Cluster to be down, and so refuses calls
  */
 record Server(
@@ -44,7 +44,7 @@ record Server(
     /** Enough for a first full copy of not much data, and for sentinels to make a former primary a replica. */
     private static final long NEW_SECONDS = 20;
 
-    /** One that answers nothing. */
+    /** A server that answers nothing. */
     static Server silent(Node node, RedisCli cli, Answers nothing) {
         Equipment none = new Equipment(List.of(), "");
         return new Server(
@@ -94,7 +94,7 @@ record Server(
         return node.address();
     }
 
-    /** Whether it has just been started, and may need some more seconds until it stands where it belongs. */
+    /** Whether it has just been started, and may need some more seconds to take its role. */
     boolean isNew() {
         return info.number("uptime_in_seconds", NEW_SECONDS) < NEW_SECONDS;
     }

@@ -19,7 +19,7 @@ record ShardServers(Shard shard, @Nullable Server primary, List<Server> replicas
         return Stream.concat(Stream.ofNullable(primary), replicas.stream());
     }
 
-    /** The same with what becomes of each server: another one, or nothing. */
+    /** The same shard with each server replaced or dropped by {@code change}. */
     ShardServers with(Function<Server, Optional<Server>> change) {
         return new ShardServers(
                 shard,
@@ -32,7 +32,7 @@ record ShardServers(Shard shard, @Nullable Server primary, List<Server> replicas
         return primary == null ? 0 : primary.info().number("sync_full", 0);
     }
 
-    /** Whether that is more than its replicas account for. */
+    /** Whether the primary has begun more full copies than its replicas account for. */
     boolean repeatsFullCopies() {
         return fullCopies() > replicas.size() + 1;
     }

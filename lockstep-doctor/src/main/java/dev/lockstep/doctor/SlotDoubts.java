@@ -8,14 +8,14 @@ import java.util.Map;
 import java.util.TreeMap;
 
 /**
- * The slots of a Redis Cluster that are on their way from one node to another, and those whose owner is in dispute.
+ * The slots of a Redis Cluster that are migrating from one node to another, and those whose owner is in dispute.
  *
  * @param open by the address of the node that gives them away or takes them
  * @param disputed by the address of the node that names another owner than most do
  */
 record SlotDoubts(Map<String, BitSet> open, Map<String, BitSet> disputed) {
 
-    /** @param told by the address of the node that holds each */
+    /** @param told each node's table, by the node's address */
     static SlotDoubts of(Map<String, SlotTable> told) {
         Map<String, SlotTable> tables = new TreeMap<>(told);
         Map<String, BitSet> open = new TreeMap<>();
@@ -36,7 +36,7 @@ record SlotDoubts(Map<String, BitSet> open, Map<String, BitSet> disputed) {
         return new SlotDoubts(open, disputed);
     }
 
-    /** Whom most name; among equals the one that is named first. */
+    /** The owner that most nodes name; among equals the one that is named first. */
     private static String usual(Map<String, SlotTable> tables, int slot) {
         Map<String, Integer> votes = new HashMap<>();
         String usual = "";
@@ -50,7 +50,7 @@ record SlotDoubts(Map<String, BitSet> open, Map<String, BitSet> disputed) {
         return usual;
     }
 
-    /** Only what was so before, too. */
+    /** Only the doubts that existed before, too. */
     SlotDoubts since(SlotDoubts before) {
         return new SlotDoubts(common(open, before.open), common(disputed, before.disputed));
     }

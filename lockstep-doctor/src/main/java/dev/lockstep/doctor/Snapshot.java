@@ -8,7 +8,7 @@ import java.util.List;
 /**
  * A deployment at one moment.
  *
- * @param topology as the watcher has it; a primary that was dead before anybody looked stands in its place, too
+ * @param topology as the watcher has it; a primary that was down before the watcher started is listed as the primary too
  * @param findings what is wrong with it now, the worst first
  */
 public record Snapshot(Instant at, Topology topology, List<SentinelView> sentinels, List<Finding> findings) {}

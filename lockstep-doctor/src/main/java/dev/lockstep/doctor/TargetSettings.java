@@ -9,7 +9,7 @@ record TargetSettings(ShardServers shard) {
     static final String NEEDED_REPLICAS = "min-replicas-to-write";
     static final String APPENDS = "appendonly";
 
-    /** Of a setting in which the servers should be alike: as a rule the primary's. */
+    /** The target value of a setting in which the servers should be alike; usually the primary's. */
     String of(String name, Server server) {
         Server model = shard.all().findFirst().orElse(server);
         if (name.equals(APPENDS)) { // no cure takes a server's file away

@@ -49,7 +49,7 @@ final class TlsRules {
                 .orElseGet(() -> new Place(null, address.toString(), address.toString()));
     }
 
-    /** Nobody listens on the wire where there is none. */
+    /** Skips loopback addresses, whose traffic crosses no network. */
     private static void replicationInClear(ObservedFacts facts, Notes notes) {
         boolean cluster = facts.deployment().mode() == Deployment.Mode.CLUSTER;
         String setting = cluster ? "tls-cluster" : "tls-replication";

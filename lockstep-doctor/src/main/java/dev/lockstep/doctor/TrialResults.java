@@ -11,7 +11,7 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * What was found out by trying, since settings do not tell it.
+ * What was found out by trying, since settings do not show it.
  *
  * @param logins by the name of the shard
  * @param open the data nodes that serve clients without a login

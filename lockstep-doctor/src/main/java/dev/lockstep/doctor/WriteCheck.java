@@ -6,7 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
 
-/** Whether a server takes writes as a primary, by what it tells of itself: no write is tried. */
+/** Whether a server takes writes as a primary, according to its INFO and settings: no write is tried. */
 record WriteCheck(Server server, TargetSettings targets) {
 
     static final String EVICT = "Or, if it is only a cache, let it delete any key to make room";
@@ -44,7 +44,7 @@ record WriteCheck(Server server, TargetSettings targets) {
         long good = info.number(GOOD_REPLICAS, Long.MAX_VALUE);
         long needed = server.settings().number(NEEDED_REPLICAS, 1);
         if (good < needed) {
-            String fewer = targets.set(NEEDED_REPLICAS); // empty if the settings were not told
+            String fewer = targets.set(NEEDED_REPLICAS); // empty if the settings are unknown
             refusals.add(new Refusal(
                     "NOREPLICAS: " + good + " replicas are in step, and " + NEEDED_REPLICAS + " is " + needed,
                     "Bring the replicas back. Or ask for fewer, so that fewer copies protect each write:\n"

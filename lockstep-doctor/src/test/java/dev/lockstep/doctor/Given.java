@@ -159,7 +159,7 @@ final class Given {
         return this;
     }
 
-    /** A replica that tells this table of slots. */
+    /** A replica that reports this table of slots. */
     Given node(String... map) {
         replica(info(), settings());
         maps.put(replicas.get(replicas.size() - 1).where().name(), SlotTable.parse(String.join("\n", map)));
@@ -189,7 +189,7 @@ final class Given {
         return this;
     }
 
-    /** A sentinel that answers and sees two others, and what it tells of its group. */
+    /** A sentinel that answers and sees two others, and what it reports about its group. */
     Given sentinel(String noQuorum, String... group) {
         return sentinel(noQuorum, "10.0.0.1", "master", null, 2, group);
     }

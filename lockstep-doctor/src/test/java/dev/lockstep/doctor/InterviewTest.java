@@ -9,7 +9,7 @@ import dev.lockstep.topology.SlotRange;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Where a primary stands that nobody has ever heard. */
+/** The role of a primary that has never answered. */
 class InterviewTest {
 
     private static Node silent(String host) {

@@ -17,7 +17,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Logins are tried, since {@code requirepass} tells nothing where ACLs set the passwords. */
+/** Logins are tried, since {@code requirepass} shows nothing where ACLs set the passwords. */
 @Tag("long")
 class LoginsIT {
 

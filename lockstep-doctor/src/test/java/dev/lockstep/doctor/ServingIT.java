@@ -20,7 +20,7 @@ import java.util.stream.Collectors;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** What is found on real servers that will soon refuse somebody, or stand in the wrong place. */
+/** What is found on real servers that will soon refuse clients, or have the wrong role. */
 @Tag("long")
 class ServingIT {
 

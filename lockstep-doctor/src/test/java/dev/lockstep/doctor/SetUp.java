@@ -71,8 +71,7 @@ enum SetUp {
                 if [ $# = 1 ] && [ -f "$1" ]; then exec '%s' - < "$1"; fi
                 exec '%1$s' "$@"
                 """.formatted(server));
-        // A file that this JVM has written may still be open in a child that another test is starting: "Text file
-        // busy".
+        // A file that this JVM wrote may still be open in a child that another test starts: "Text file busy".
         Path script = Path.of(text + ".sh");
         Process copy = new ProcessBuilder("install", text.toString(), script.toString()).start();
         assertThat(copy.onExit().join().exitValue()).isZero();

@@ -147,7 +147,7 @@ enum Trouble {
                 && !(Patient.isBefore7(servers) && (this == NO_VOTE || this == FUNCTION_ON_ONE_SHARD));
     }
 
-    /** Whether a server does not answer, and so cannot tell what else is wrong with it. */
+    /** Whether a server does not answer, and so cannot report what else is wrong with it. */
     boolean isOutage() {
         return compareTo(DEAD_REPLICA) >= 0;
     }

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-/** Whether a primary takes writes, by what it tells of itself. */
+/** Whether a primary takes writes, according to its INFO and settings. */
 class WriteCheckTest {
 
     private static final String FULL = """

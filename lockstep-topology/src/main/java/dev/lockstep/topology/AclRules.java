@@ -3,9 +3,9 @@ package dev.lockstep.topology;
 import java.util.List;
 import java.util.Set;
 
-/** What the rules of a user say of replication, for servers that cannot be asked: a pure function of the answer to ACL LIST. */
+/** Reads from ACL LIST whether a user may replicate, for servers without ACL DRYRUN. A pure function. */
 final class AclRules {
-    /* ACL DRYRUN, which tells it, came with Redis 7.0. The rules are told in the order in which they apply. */
+    /* ACL DRYRUN came with Redis 7.0. ACL LIST gives the rules in the order in which they apply. */
 
     /** The categories of PSYNC, and all. */
     private static final Set<String> KINDS = Set.of("@all", "@admin", "@slow", "@dangerous", "psync");

@@ -20,7 +20,7 @@ record AddressTranslation(List<Entry> entries) implements UnaryOperator<NodeAddr
     private static final int ANY_PORT = 0;
     private static final String ANY_HOST = "*";
 
-    /** A host and perhaps a port. */
+    /** A host with an optional port. */
     private record Place(String host, int port) {
         static Place parse(String text) {
             Matcher matcher = PLACE.matcher(text.strip());

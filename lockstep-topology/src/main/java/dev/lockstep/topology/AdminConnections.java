@@ -66,7 +66,7 @@ final class AdminConnections implements AutoCloseable {
                 failure -> Problem.of(failure, style).text());
     }
 
-    /** The sentinels that were spoken to so far. */
+    /** The sentinels that were asked so far. */
     List<NodeAddress> sentinels() {
         return List.copyOf(sentinels.keySet());
     }

@@ -2,10 +2,9 @@ package dev.lockstep.topology;
 
 import org.jspecify.annotations.Nullable;
 
-/** What is said of a replica that its primary has in step, and that is not reached where it says that it is. */
+/** Explains a replica that is in sync with its primary, but is not reached at the address that it announces. */
 final class AnnouncedAddress {
-    /* A server in a container tells the address that it has among its neighbours, unless it is told another one. It lives, so
-     * "bring it back" would be no help. */
+    /* A server in a container announces its internal address by default. It is alive, so "bring it back" would be no help. */
 
     /** Replicas acknowledge every second. One that died or froze is attached for up to a minute more. */
     private static final long RECENT_SECONDS = 3;
@@ -13,9 +12,9 @@ final class AnnouncedAddress {
     private AnnouncedAddress() {}
 
     /**
-     * The node with more to say of why it is not reached, if that may be due to the address by which others name it.
+     * Adds a hint to the node's problem if its announced address may be the cause.
      *
-     * @param leads what its primary tells; null without a primary that answers, and for a primary
+     * @param leads its primary's INFO; null without a primary that answers, and for a primary
      */
     static Node explained(Node node, @Nullable ReplicationInfo leads, Deployment deployment) {
         String problem = String.valueOf(node.problem());
@@ -23,8 +22,7 @@ final class AnnouncedAddress {
             return node.explained(
                     "it " + problem(node.address(), problem, deployment.mode() == Deployment.Mode.CLUSTER));
         }
-        // Servers that were set up on one machine name each other by an address that is another machine for each who
-        // asks
+        // Servers that were set up on one machine name each other by a loopback address, which fails from elsewhere.
         boolean elsewhere =
                 node.address().isLoopback() && deployment.seeds().stream().noneMatch(NodeAddress::isLoopback);
         return elsewhere
@@ -34,13 +32,12 @@ final class AnnouncedAddress {
                 : node;
     }
 
-    /** Whether the primary has heard from a replica just now, and has it in step. */
+    /** Whether the primary has just heard from the replica, and the replica is in sync. */
     static boolean isInStep(ReplicationInfo leads, NodeAddress replica) {
         return leads.replicas().stream()
                 .anyMatch(attached -> attached.address().equals(replica)
                         && attached.online()
-                        // The primary calls it online once the copy is sent. Only an acknowledgement shows that it was
-                        // loaded.
+                        // A replica is online once the copy is sent. Only an acknowledgement shows that it is loaded.
                         && (attached.offset() > 0 || leads.position().offset() == 0)
                         && attached.lagSeconds() >= 0
                         && attached.lagSeconds() <= RECENT_SECONDS
@@ -48,9 +45,9 @@ final class AnnouncedAddress {
     }
 
     /**
-     * What is the matter with it and what to do, in words that follow its address.
+     * The problem and its fix, as a phrase that follows the replica's address.
      *
-     * @param why it is not reached
+     * @param why why the replica is not reached
      * @param cluster whether it is a node of a Redis Cluster, where the setting has another name
      */
     static String problem(NodeAddress announced, String why, boolean cluster) {

@@ -10,9 +10,8 @@ import io.lettuce.core.resource.ClientResources;
 import java.time.Duration;
 
 /**
- * What makes connections that have no {@code sync()}. Lettuce makes that, a proxy of a thousand methods, with the first
- * connection whether it is used or not, and it takes most of a second of processor time, when a process that has just started
- * has other things to do.
+ * A Lettuce client whose connections have no {@code sync()}. Lettuce builds that proxy of a thousand methods with the first connection,
+ * even if it is never used. This takes most of a second of processor time while the process starts.
  */
 final class AsyncClient extends LentClient {
 
@@ -33,7 +32,7 @@ final class AsyncClient extends LentClient {
         }
 
         @Override
-        @SuppressWarnings("NullAway") // called by the constructor, so that it cannot be refused
+        @SuppressWarnings("NullAway") // the constructor calls it, so it must not throw
         protected RedisCommands<K, V> newRedisSyncCommandsImpl() {
             return null;
         }

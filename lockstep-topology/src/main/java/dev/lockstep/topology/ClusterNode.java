@@ -8,14 +8,14 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a node of a Redis Cluster says of one node: a line of its {@code CLUSTER NODES}. Immutable.
+ * One line of {@code CLUSTER NODES}: what the reporting node knows about one node. Immutable.
  *
  * @param id 40 hexadecimal digits; a node keeps its id over restarts
- * @param address where it is reached; null if the teller does not know
+ * @param address where it is reached; null if the reporting node does not know
  * @param alias another address that leads to it: its host name if it is reached by its IP address, or the reverse
- * @param own whether the teller says it of itself
+ * @param own whether the line is about the reporting node itself
  * @param primary whether it is said to be a primary; else it is a replica
- * @param follows the id of the primary of a replica; null on a primary, or if the teller does not know
+ * @param follows the id of the primary of a replica; null on a primary, or if the reporting node does not know
  * @param epoch the configuration epoch in which a primary claims its slots; on a replica that of its primary
  * @param barred whether it never takes over from its primary by itself ({@code nofailover})
  * @param slots what it is said to own, in the order of the line; a replica owns nothing
@@ -30,9 +30,9 @@ record ClusterNode(
         long epoch,
         boolean barred,
         List<SlotRange> slots) {
-    /* The line also tells ping times, a link state and, of the teller itself, slots on their way ([7->-id], [7-<-id]). None
-     * of them says who owns a slot: a node that is slow for others may be well for us, and a slot on its way belongs to
-     * its old owner until the new one claims it. */
+    /* The line also has ping times, a link state and the reporting node's migrating slots ([7->-id], [7-<-id]). None of them decides
+     * ownership. A node that is slow for others may answer this process, and a migrating slot belongs to its old owner until the new
+     * one claims it. */
 
     private static final int FIRST_SLOT = 8;
 
@@ -43,8 +43,8 @@ record ClusterNode(
     /**
      * Reads one line.
      *
-     * @return null for a node that has no name yet: one that is being met, or of which nothing is known
-     * @throws IllegalArgumentException if the line is none of {@code CLUSTER NODES}, with what was seen
+     * @return null for a node that has no name yet: one in a handshake, or one about which nothing is known
+     * @throws IllegalArgumentException if the line is not a line of {@code CLUSTER NODES}, with what was seen
      */
     static @Nullable ClusterNode parse(String line) {
         try {
@@ -94,7 +94,7 @@ record ClusterNode(
                 slots);
     }
 
-    /** Adds the slots that a line tells to be on their way, such as {@code [7->-id]}. */
+    /** Adds the slots that a line marks as migrating or importing, such as {@code [7->-id]}. */
     static void readOpen(String line, BitSet open) {
         String[] words = line.strip().split(" +", -1);
         for (int i = FIRST_SLOT; i < words.length; i++) {
@@ -145,12 +145,11 @@ record ClusterNode(
         }
     }
 
-    /** The same at another place. */
     ClusterNode at(@Nullable NodeAddress otherAddress, @Nullable NodeAddress otherAlias) {
         return new ClusterNode(id, otherAddress, otherAlias, own, primary, follows, epoch, barred, slots);
     }
 
-    /** The same as somebody else would say it, who heard of it before. */
+    /** The same line as another node would report it. */
     ClusterNode hearsay() {
         return own ? new ClusterNode(id, address, alias, false, primary, follows, epoch, barred, slots) : this;
     }

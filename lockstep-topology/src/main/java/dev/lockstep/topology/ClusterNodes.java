@@ -18,7 +18,7 @@ record ClusterNodes(List<ClusterNode> nodes) {
     /**
      * Reads the text of a reply.
      *
-     * @throws IllegalArgumentException if it is none, with what was seen
+     * @throws IllegalArgumentException if the text is no such reply, with what was seen
      */
     static ClusterNodes parse(String text) {
         List<ClusterNode> nodes = new ArrayList<>();
@@ -36,7 +36,7 @@ record ClusterNodes(List<ClusterNode> nodes) {
         return new ClusterNodes(nodes);
     }
 
-    /** What the teller says of itself. */
+    /** The line of the reporting node itself. */
     ClusterNode myself() {
         for (ClusterNode node : nodes) {
             if (node.own()) {
@@ -46,7 +46,7 @@ record ClusterNodes(List<ClusterNode> nodes) {
         throw new IllegalStateException("No line is flagged myself");
     }
 
-    /** The id of the node that the teller holds to own each slot; null where none does. */
+    /** The id of each slot's owner according to this reply; null for a slot without one. */
     @Nullable
     String[] owners() {
         @Nullable String[] owners = new @Nullable String[KeySlot.COUNT];
@@ -61,10 +61,10 @@ record ClusterNodes(List<ClusterNode> nodes) {
     }
 
     /**
-     * The same with every node where this process reaches it.
+     * The same reply with the addresses at which this process reaches the nodes.
      *
-     * @param hosts by which the teller wants them to be reached
-     * @param asked where the teller was asked
+     * @param hosts the endpoints that the reporting node prefers
+     * @param asked the address at which the reporting node was asked
      */
     ClusterNodes reached(PreferredHosts hosts, NodeAddress asked, UnaryOperator<NodeAddress> translation) {
         return new ClusterNodes(nodes.stream()
@@ -72,14 +72,13 @@ record ClusterNodes(List<ClusterNode> nodes) {
                 .toList());
     }
 
-    /** What is told of where each node is. */
     Set<Place> places() {
         return nodes.stream()
                 .map(node -> new Place(node.id(), node.address(), node.alias()))
                 .collect(Collectors.toSet());
     }
 
-    /** Where a node is said to be. */
+    /** The reported addresses of one node. */
     record Place(
             String id,
             @Nullable NodeAddress address,

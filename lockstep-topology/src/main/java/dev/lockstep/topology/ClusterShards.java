@@ -16,10 +16,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The shards of a Redis Cluster, as the maps of its nodes tell them.
+ * The shards of a Redis Cluster, according to the slot maps of its nodes.
  *
- * <p>Each duty reads the maps that came in (who owns what, who belongs to which shard, whom to probe), then lets every shard
- * observe and decide who is its primary. The map is the witness of that decision, as sentinels are elsewhere.
+ * <p>Each {@link #duty} first reads the new maps: slot owners, shard members, and nodes to probe. Then each shard polls its members and
+ * decides on its primary. The map is the witness of that decision, as sentinels are elsewhere.
  */
 final class ClusterShards implements Shards {
 
@@ -42,7 +42,7 @@ final class ClusterShards implements Shards {
     private SlotDecision decision = SlotDecision.NONE;
     private ShardRoster roster = ShardRoster.NONE;
 
-    /** What a decision depends on: the maps by where they were asked for, and where no connection can be made. */
+    /** The input of a decision: the maps by the address that answered, and the addresses that take no connection. */
     private record Heard(Map<NodeAddress, ClusterNodes> maps, Set<NodeAddress> deaf) {}
 
     ClusterShards(ProbeContext context) {
@@ -65,7 +65,7 @@ final class ClusterShards implements Shards {
         return turned ? now : due;
     }
 
-    /** Decides anew who owns what if a map says something else than before, or comes from somebody else. */
+    /** Decides the slots' owners again if a map has changed, or other nodes answer. */
     private void read(long now) {
         List<ClusterReply> words = new ArrayList<>();
         Map<NodeAddress, ClusterNodes> maps = new HashMap<>();
@@ -97,7 +97,7 @@ final class ClusterShards implements Shards {
         }
     }
 
-    /** Every other address under which somebody knows a node; its own word counts more than that of others. */
+    /** The other addresses under which each node is known. A node's own report outranks those of others. */
     private Map<NodeAddress, NodeAddress> aliases(List<ClusterReply> words) {
         Map<NodeAddress, NodeAddress> aliases = new HashMap<>();
         for (ClusterReply word : words) {
@@ -124,7 +124,7 @@ final class ClusterShards implements Shards {
         }
     }
 
-    /** A primary that is reached elsewhere now is the same node, and no failover has to be waited for. */
+    /** A primary with a new address is the same node, so its shard does not wait for a failover. */
     private void moved(SlotDecision before) {
         Map<NodeAddress, NodeAddress> moved = new HashMap<>();
         before.nodes().forEach((id, node) -> {
@@ -141,7 +141,7 @@ final class ClusterShards implements Shards {
         for (ClusterNode node : decision.nodes().values()) {
             if (node.address() != null) {
                 listed.add(node.address());
-                // A name that leads nowhere, or to another node: the IP address is tried beside it
+                // The host name is unreachable, or leads to another node, so the IP address is probed too.
                 if (node.alias() != null && node.alias().isNumeric() && isMissed(node)) {
                     listed.add(node.alias());
                 }
@@ -161,7 +161,7 @@ final class ClusterShards implements Shards {
         nodes.follow(listed, decision.informed(), now);
     }
 
-    /** Whether nobody can connect where a node is looked for, or somebody else answers. */
+    /** Whether the node's address takes no connection, or another node answers there. */
     private boolean isMissed(ClusterNode node) {
         NodeProbe probe = nodes.get(node.address());
         ClusterNodes map = probe == null ? null : probe.map();
@@ -237,7 +237,7 @@ final class ClusterShards implements Shards {
         return witnesses;
     }
 
-    /** The map names the one that claims the slots, if it is known where that is. */
+    /** The node that claims the shard's slots in the map, if its address is known. */
     private List<NamedPrimary> words(ShardRoster.Seat seat) {
         ClusterNode claimant = decision.nodes().get(seat.claimant());
         NodeAddress address = claimant == null ? null : claimant.address();

@@ -14,11 +14,11 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The switchover of one shard of a Redis Cluster: the servers do it among themselves, when the replica is asked to. */
+/** The switchover of one shard of a Redis Cluster. Lockstep orders it at the replica, and the servers carry it out. */
 final class ClusterSwitchover {
     /* CLUSTER FAILOVER, without FORCE or TAKEOVER: the replica has its primary hold writes back, waits until it has applied
-     * everything, and has the other primaries vote for it. If it cannot, it gives up after 5 s, and the old primary goes on.
-     * It takes over the slots that it believes to be its primary's, so it is asked before (SlotCheck). */
+     * everything, and has the other primaries vote for it. If it cannot, it gives up after 5 s, and the old primary goes on. The
+     * replica takes over the slots that it believes its primary to own, so SlotCheck compares them first. */
 
     private static final Logger LOG = LoggerFactory.getLogger(ClusterSwitchover.class);
     /** A primary that answers late on a busy machine is not gone. */
@@ -105,7 +105,7 @@ final class ClusterSwitchover {
                 .collect(Collectors.joining(", "));
     }
 
-    /** Of the replicas that answer the one that is furthest. */
+    /** The answering replica with the highest offset. */
     private NodeAddress foremost(Shard shard) {
         Map<NodeAddress, Long> offsets = new HashMap<>();
         for (Node replica : shard.replicas()) {
@@ -128,7 +128,7 @@ final class ClusterSwitchover {
      * Has a replica take over.
      *
      * @param others the old primary and the replicas that are to follow the new one
-     * @param back whether this undoes another one
+     * @param back whether this switchover undoes another one
      */
     private Switchover handOver(
             String shard, NodeAddress old, NodeAddress target, Set<NodeAddress> others, boolean back) {

@@ -1,13 +1,13 @@
 package dev.lockstep.topology;
 
 /**
- * How a server is spoken to, for those who explain why that failed: as a sentinel or as a data node, and whether with TLS.
+ * How Lockstep connects to a server: as to a sentinel or a data node, with or without TLS. Error messages depend on it.
  *
  * @param otherwise what to write for the opposite of {@code tls}
  */
 record ConnectionStyle(boolean sentinel, boolean tls, String otherwise) {
-    /* Of a Sentinel group one kind may have TLS and the other not. A data node is met after some sentinel has answered, so
-     * what is said of the sentinels is right, and must stay. */
+    /* Sentinels and data nodes may differ in TLS. Lockstep contacts a data node only after a sentinel has answered. So the sentinels'
+     * setting is right, and the advice must keep it. */
 
     static ConnectionStyle toDataNode(Deployment deployment) {
         boolean tls = deployment.tls() != null;

@@ -21,7 +21,7 @@ import reactor.core.scheduler.Schedulers;
 @SuppressWarnings("deprecation") // the oldest supported Lettuce has no replacement
 record Credentials(RedisCredentialsProvider provider, boolean isForeign) {
 
-    /** The application's provider gave no credentials. It has no cause, because users are told the innermost exception. */
+    /** The application's provider gave no credentials. It has no cause, because messages show the innermost exception. */
     static final class Failure extends RedisConnectionException {
         Failure(String text) {
             super(text);

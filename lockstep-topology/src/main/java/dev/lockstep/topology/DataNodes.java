@@ -21,7 +21,7 @@ final class DataNodes {
         this.context = context;
     }
 
-    /** Takes the present lists, as {@link Membership#update}. */
+    /** Opens and closes probes to match the present lists; see {@link Membership#update}. */
     void follow(Set<NodeAddress> listed, boolean informed, long now) {
         Set<NodeAddress> members = membership.update(listed, informed, now);
         for (NodeAddress member : members) {

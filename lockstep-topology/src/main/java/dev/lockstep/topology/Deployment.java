@@ -19,7 +19,7 @@ import javax.net.ssl.SSLContext;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where a deployment is and how it is spoken to. Immutable; never prints a password.
+ * The addresses of a deployment and the settings for connecting to it. Immutable; never prints a password.
  *
  * <p>{@link #parse(String)} reads a URI such as {@code redis-sentinel://:secret@10.0.0.1,10.0.0.2?timeout=5s#mymaster};
  * {@link #builder(Mode)} and {@link #toBuilder()} set what a URI cannot say.
@@ -87,7 +87,7 @@ public final class Deployment {
     }
 
     /**
-     * The password of the data nodes; null: none is sent, or a provider gives it. One from a file is told as it was when this
+     * The password of the data nodes; null: none is sent, or a provider gives it. A password from a file is returned as it was when this
      * deployment was made; {@link #credentials()} has the present one.
      */
     public @Nullable String password() {
@@ -104,7 +104,7 @@ public final class Deployment {
         return settings.sentinelLogin.password();
     }
 
-    /** Who is asked for the user and password of the data nodes at each new connection. */
+    /** The provider that gives the user and password of the data nodes for each new connection. */
     @SuppressWarnings("deprecation") // released API
     public RedisCredentialsProvider credentials() {
         return settings.login.credentials().within(settings.connectTimeout);
@@ -158,17 +158,17 @@ public final class Deployment {
         return settings.tls;
     }
 
-    /** How connections to sentinels are encrypted; null: they are not. As those to data nodes if nothing else was said. */
+    /** How connections to sentinels are encrypted; null: they are not. By default the same as {@link #tls()}. */
     public @Nullable Tls sentinelTls() {
         return settings.sentinelTlsDiffers ? settings.sentinelTls : settings.tls;
     }
 
-    /** From the address that servers tell of each other to the one by which this process reaches it. */
+    /** Maps an address that servers announce to the one at which this process reaches that server. */
     public UnaryOperator<NodeAddress> addressTranslation() {
         return settings.addressTranslation;
     }
 
-    /** How many sentinels must have answered before their word counts at start; default 1. */
+    /** How many sentinels must have answered before their answer counts at start; default 1. */
     public int minimumSentinels() {
         return settings.minimumSentinels;
     }
@@ -282,7 +282,7 @@ public final class Deployment {
         private @Nullable Tls sentinelTls;
         private boolean sentinelTlsDiffers;
         private TlsSource tlsSource = new TlsSource(null, () -> null);
-        /** What was read of the files of {@code tls}; null until it has been. */
+        /** The content of the files of {@code tls}; null until they are read. */
         private @Nullable Consumer<SslContextBuilder> keys;
 
         private @Nullable Consumer<SslContextBuilder> sentinelKeys;
@@ -341,9 +341,8 @@ public final class Deployment {
         }
 
         /**
-         * Who is asked for the user and password of the data nodes at each new connection, within the connect timeout: for
-         * passwords that are changed and tokens that expire. If it supports streaming, open connections authenticate anew
-         * with what it gives.
+         * Sets the provider of the data nodes' user and password, for passwords that change and tokens that expire. Each new connection
+         * asks it, within the connect timeout. If it supports streaming, open connections authenticate again with the new credentials.
          */
         @SuppressWarnings("deprecation") // released API
         public Builder credentials(RedisCredentialsProvider provider) {
@@ -363,7 +362,7 @@ public final class Deployment {
             return this;
         }
 
-        /** Who is asked for the user and password of the sentinels; as {@link #credentials(RedisCredentialsProvider)}. */
+        /** Sets the provider of the sentinels' user and password; as {@link #credentials(RedisCredentialsProvider)}. */
         @SuppressWarnings("deprecation") // released API
         public Builder sentinelCredentials(RedisCredentialsProvider provider) {
             this.sentinelLogin = new Login(null, null, Credentials.foreign(provider));
@@ -428,16 +427,16 @@ public final class Deployment {
             return keyPassword(() -> password);
         }
 
-        /** A password that is asked for whenever the key has changed. */
+        /** A password that is read again whenever the key has changed. */
         Builder keyPassword(Supplier<@Nullable String> password) {
             this.tlsSource = new TlsSource(tlsSource.ready(), password);
             return forgetKeys();
         }
 
         /**
-         * TLS with a context that is set up already, such as that of an {@code SslBundle} of Spring Boot. It says whom to
-         * trust and which certificate to show; a {@link Tls} then says only whether the host name is checked, and names no
-         * files. Without one it is.
+         * TLS with a context that is set up already, such as that of an {@code SslBundle} of Spring Boot. The context has the trusted
+         * certificates and the client's own. A {@link Tls} then only sets whether the host name is checked, and names no files. Without a
+         * {@link Tls} the host name is checked.
          */
         public Builder sslContext(@Nullable SSLContext context) {
             this.tlsSource = new TlsSource(context, tlsSource.keyPassword());

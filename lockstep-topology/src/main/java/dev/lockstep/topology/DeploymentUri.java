@@ -71,7 +71,7 @@ record DeploymentUri(String uri) {
         String authority = before(location, '/');
         int at = authority.lastIndexOf('@');
         Set<String> names = names(query);
-        // What follows the first of these is no path then, and what precedes it no host: messages would quote both
+        // With such a password the path and the host would be pieces of it, and messages would quote both.
         if ((path + fragment + (OPTIONS.containsAll(names) ? "" : query)).indexOf('@') >= 0) {
             throw bad("a password seems to contain one of / ? #; write these as %2F, %3F, %23");
         }
@@ -134,7 +134,7 @@ record DeploymentUri(String uri) {
             onlyOne(password, "sentinelPassword");
             builder.sentinelPasswordFile(user, file);
         } else if (password == null && mode == Deployment.Mode.SENTINEL) {
-            // The name that charts and images for Sentinel have; redis-cli has none of its own for a sentinel
+            // Charts and images for Sentinel use this variable; redis-cli has none for a sentinel.
             String inherited = environment.get("REDIS_SENTINEL_PASSWORD");
             builder.sentinelCredentials(user, inherited == null || inherited.isEmpty() ? null : inherited);
         } else {

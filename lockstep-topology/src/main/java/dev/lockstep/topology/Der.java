@@ -3,13 +3,13 @@ package dev.lockstep.topology;
 import java.io.ByteArrayOutputStream;
 import java.util.Arrays;
 
-/** Bytes in DER, as far as putting a private key into another envelope needs it: read in order, element by element. */
+/** Reads and writes DER, as far as converting a private key to PKCS#8 needs it. Reads element by element. */
 final class Der {
 
     static final int INTEGER = 0x02;
     static final int OCTETS = 0x04;
     static final int SEQUENCE = 0x30;
-    /** What has the number 0 in a structure whose parts may be left out. */
+    /** The tag [0] of an optional field. */
     static final int FIRST_OPTION = 0xA0;
 
     private final byte[] bytes;
@@ -28,7 +28,7 @@ final class Der {
         return bytes[at] & 0xFF;
     }
 
-    /** Reads the next element: what is in it. */
+    /** Reads the next element and returns its content. */
     byte[] next() {
         int length = bytes[at + 1] & 0xFF;
         int start = at + 2;

@@ -33,7 +33,7 @@ record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, List<Node
         if (sentinels.stream().allMatch(sentinel -> isLasting(sentinel.problem()))) {
             return true;
         }
-        // A primary that merely does not answer may be replaced soon; one that refuses us will not change its mind
+        // A primary that only does not answer may be replaced soon. One that refuses this process will go on refusing.
         return named().stream().anyMatch(node -> {
             Problem problem = node.problem();
             return isLasting(problem) && problem != null && problem.kind() != Kind.UNREACHABLE;
@@ -76,7 +76,7 @@ record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, List<Node
         long answering = sentinels.stream().filter(SentinelProbe::reachable).count();
         boolean heard = answering > 0;
         if (heard || sentinels.isEmpty()) {
-            // What some sentinel could not tell is beside the point now
+            // The data nodes' problems matter more than the sentinels' now, so they come first.
             List<Finding> ofSentinels = List.copyOf(findings);
             findings.clear();
             if (heard && answering < deployment.minimumSentinels()) {
@@ -146,7 +146,7 @@ record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, List<Node
         };
     }
 
-    /** Nobody has typed the address that a sentinel names: if it leads nowhere, the cause may be there. */
+    /** The user did not type the address that a sentinel names. If it is unreachable, that address may be the cause. */
     private String elsewhere() {
         for (NodeProbe primary : named()) {
             Problem problem = primary.problem();

@@ -3,23 +3,22 @@ package dev.lockstep.topology;
 import java.util.List;
 
 /**
- * The sentinels of a group as they count themselves: more than half of all that one of them has ever heard of must agree to a
- * failover.
+ * The sentinels of a group as they count each other. A failover needs more than half of all that a sentinel has ever known.
  *
- * @param answering those that answer
- * @param silent those that do not, though they have an address
- * @param known all that the best informed one counts, itself included
+ * @param answering the sentinels that answer
+ * @param silent the sentinels that have an address and do not answer
+ * @param known the highest count that any sentinel has, itself included
  */
 public record Electorate(int answering, int silent, int known) {
-    /* A sentinel that starts without the configuration file that it wrote, as in a container without a volume, comes back as
-     * somebody else. The others go on counting who it was: for ever, and without an address if the new one has it now. After
-     * some such starts no majority is left, and no failover takes place any more. */
+    /* A sentinel that starts without the configuration file that it wrote, as in a container without a volume, gets a new id. The
+     * others count the old id for ever, and without an address if the new id has taken it. After several such starts no majority is
+     * left, and no failover takes place. */
 
     private static final String RESET =
             "SENTINEL RESET makes a sentinel forget them; it needs some seconds to find the living"
                     + " servers again, so reset one sentinel after the other, 30 s apart";
 
-    /** As the sentinels themselves tell it. */
+    /** Counts the sentinels by their own reports. */
     public static Electorate of(List<SentinelView> sentinels) {
         List<SentinelView> answering =
                 sentinels.stream().filter(SentinelView::reachable).toList();
@@ -38,12 +37,12 @@ public record Electorate(int answering, int silent, int known) {
         return Math.max(0, known - answering - silent);
     }
 
-    /** What they are, as the beginning of a sentence. */
+    /** The count, as the beginning of a sentence. */
     public String count() {
         return (hasMajority() ? "" : "only ") + answering + " of " + known + " sentinels answer";
     }
 
-    /** What to do about the others, as the end of a sentence. */
+    /** What to do about the missing sentinels, as the end of a sentence. */
     public String cure() {
         if (replaced() == 0) {
             return "bring them back, or, if they are gone for good, have the others forget them: " + RESET;

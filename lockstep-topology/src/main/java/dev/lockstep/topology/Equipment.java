@@ -38,7 +38,7 @@ public final class Equipment {
     /**
      * Reads what a node has answered.
      *
-     * @param aclList empty if the node did not tell it; then its users are compared with none
+     * @param aclList empty if the node refused the command; then its users are not compared
      * @param info an {@code INFO} with the sections server and modules
      */
     public Equipment(List<String> aclList, String info) {

@@ -12,12 +12,11 @@ import org.jspecify.annotations.Nullable;
  * Everything that was observed of one shard, as input of a {@link PrimaryDecision}.
  *
  * @param nodes its data nodes by address
- * @param words what the witnesses say that answer now: the sentinels, or the one map of a Redis Cluster. A single server's
- *     URI counts as a word of epoch 0
+ * @param words the primaries that the answering witnesses name: the sentinels, or the one map of a Redis Cluster. A single server's URI
+ *     names it in epoch 0
  * @param witnesses how many witnesses there are, answering or not; one for a map, which has weighed its nodes already
- * @param strangers whether none of the witnesses that answer, nor anybody whom they list, has vouched for a primary before:
- *     another group of sentinels than until now
- * @param settled whether everybody worth waiting for at start has answered or failed
+ * @param strangers whether the sentinels are a new group: none that answers, and none that they list, has named a verified primary before
+ * @param settled whether every server worth waiting for at start has answered or failed
  * @param histories how the histories seen so far descend from each other
  */
 record Evidence(
@@ -38,10 +37,7 @@ record Evidence(
         return node != null && node.answersAsPrimary();
     }
 
-    /**
-     * The primary that a replica follows: the one that it names, or, if it does so by a host name that means nothing here, the
-     * one that says that it is attached.
-     */
+    /** The primary that a replica names or, if that host name is unknown here, the primary that lists the replica. */
     @Nullable
     NodeState followedBy(NodeState replica) {
         ReplicationInfo copy = replica.info();
@@ -61,7 +57,7 @@ record Evidence(
         return nodes.values();
     }
 
-    /** The word of more than half of all witnesses, in the epoch that so many vouch for; null if they differ. */
+    /** The primary that a majority of all witnesses names, in the highest epoch that a majority has reached; null without one. */
     @Nullable
     NamedPrimary majority() {
         int needed = witnesses / 2 + 1;
@@ -79,7 +75,7 @@ record Evidence(
         return null;
     }
 
-    /** The word of the highest epoch; among equals the one that more witnesses say. Null without any. */
+    /** The primary named in the highest epoch; among equals the one that more witnesses name. Null if none is named. */
     @Nullable
     NamedPrimary newest() {
         NamedPrimary newest = null;

@@ -9,13 +9,13 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.AccessDeniedException;
 import java.nio.file.NoSuchFileException;
 
-/** The text of a file: in the encoding that its byte order mark names, and in UTF-8 if it has none; or why there is none. */
+/** Decodes a file in the encoding that its byte order mark names, or else as UTF-8. */
 final class FileText {
 
     private FileText() {}
 
     /**
-     * Without the byte order mark, which editors and shells on Windows put before what they write.
+     * Drops the byte order mark, which editors and shells on Windows write.
      *
      * @throws CharacterCodingException if the bytes are no text in that encoding, and {@code onMistake} is to report it
      */

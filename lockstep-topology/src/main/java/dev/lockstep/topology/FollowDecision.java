@@ -13,35 +13,35 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Whether the nodes of a shard could log in at its next primary: a pure function of their logins, and of who takes which.
+ * Whether the nodes of a shard could log in at its next primary: a pure function of their logins, and of which server accepts which.
  *
- * @param objections who could not, and why; empty if all could
+ * @param objections the nodes that could not log in, each with the reason; empty if all could
  * @param good the possible successors at which all could
  * @param fixes remove the objections
  */
 record FollowDecision(List<String> objections, List<NodeAddress> good, List<Fix> fixes) {
-    /* Passwords and users are set at each server, and are not replicated. So a replica that has none of its own, or others
-     * than its primary, works well until it is the primary: then nobody can follow it, and only a log says so. Two things
-     * mend it. Where the present primary takes a login that its successor refuses, the successor gets the users of the
-     * present one: all clients will need them there, too. Where the present one refuses it as well, the login is wrong, as
-     * that of a primary may be, which never needed one: it gets that of a replica. */
+    /* Passwords and users are set at each server, and are not replicated. So a replica with other users than its primary works well
+     * until it is promoted. Then no node can follow it, and only a log says so. There are two fixes. If the present primary accepts a
+     * login that its successor refuses, the successor gets the primary's users: all clients will need them there too. If the present
+     * primary refuses it as well, the login is wrong, and the node gets a replica's login. This happens to a primary, which never
+     * needed one. */
 
-    /** Tells whether a server takes a login. */
+    /** Finds out whether a server accepts a login. */
     interface Trial {
-        /** What the server answers to it, and to what a replica asks then; null if it takes it, or if that is not known. */
+        /** The server's error reply to the login or to a replica's first commands; null if there is none, or it is unknown. */
         @Nullable
         String refusal(NodeAddress server, FollowerLogin login);
 
-        /** Empty if the server has none, as with an aclfile, or does not tell. */
+        /** Empty if the server has none, as with an aclfile, or refuses CONFIG GET. */
         default String requirepass(NodeAddress server) {
             return "";
         }
     }
 
     /**
-     * Decides it.
+     * Tries each login at each successor.
      *
-     * @param successors who may be the next primary
+     * @param successors the nodes that may be the next primary
      * @param known the logins of the primary and of its replicas, as far as they are known
      */
     static FollowDecision of(
@@ -82,7 +82,7 @@ record FollowDecision(List<String> objections, List<NodeAddress> good, List<Fix>
         return fixes.stream().map(Fix::line).toList();
     }
 
-    /** What makes all servers take the same logins, and all nodes have one of these. */
+    /** The steps after which all servers accept the same logins, and each node has one of them. */
     private static List<Fix> fixes(
             NodeAddress primary,
             Collection<NodeAddress> successors,

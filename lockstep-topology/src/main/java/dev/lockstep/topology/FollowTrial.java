@@ -17,10 +17,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Finds out whether every node could follow the next primary: logs in there as they would, each time on a
- * connection of its own that is never a replica's.
- */
+/** Finds out whether every node could follow the next primary, by logging in there with each node's login on a new connection. */
 final class FollowTrial implements FollowDecision.Trial {
 
     private static final int MOST_TRIES = 20;
@@ -31,7 +28,7 @@ final class FollowTrial implements FollowDecision.Trial {
     private final Map<NodeAddress, Optional<FollowerLogin>> logins = new HashMap<>();
     /** Why some login is not known. */
     private @Nullable String hidden;
-    /** Who would tell a login to a user with more rights. */
+    /** The nodes that refused to show their login with NOPERM. */
     private final Set<NodeAddress> forbidden = new TreeSet<>();
 
     FollowTrial(AdminConnections connections) {
@@ -39,12 +36,12 @@ final class FollowTrial implements FollowDecision.Trial {
     }
 
     /**
-     * Makes sure of it, as far as this user may see the logins.
+     * Checks that every node could follow, as far as this user may see the logins.
      *
-     * @param successors who may be the next primary
+     * @param successors the nodes that may be the next primary
      * @param others the primary and its replicas
      * @return why some login is not known, for people; null if all are, or if no server asks for one
-     * @throws SwitchoverException if some node could not follow, with what mends it
+     * @throws SwitchoverException if some node could not follow, with the commands that fix it
      */
     @Nullable
     String check(NodeAddress primary, Collection<NodeAddress> successors, Collection<NodeAddress> others) {
@@ -85,7 +82,6 @@ final class FollowTrial implements FollowDecision.Trial {
         }
     }
 
-    /** The nodes that did not tell their logins for want of a right. */
     Set<NodeAddress> forbidden() {
         return forbidden;
     }
@@ -125,11 +121,11 @@ final class FollowTrial implements FollowDecision.Trial {
         return null;
     }
 
-    /** What a replica sends before it asks for data, and whether it may ask: to ask would begin a copy. */
+    /** Sends a replica's handshake, and checks the permission for PSYNC. PSYNC itself would begin a full copy. */
     private @Nullable String asked(NodeAddress server, FollowerLogin login) {
         AdminConnection stranger = connections.another(server);
         try {
-            // It has logged in as this process. RESET makes it nobody again, as a replica is that has just connected
+            // The connection has this process's login. RESET drops it, as on a replica's new connection.
             String refusal = stranger.refusal("RESET");
             if (refusal != null && (login.password() == null || stranger.refusal("PING") != null)) {
                 return null; // an error that this process gets itself says nothing about the login
@@ -151,7 +147,7 @@ final class FollowTrial implements FollowDecision.Trial {
         }
     }
 
-    /** Null also if this user may not know. */
+    /** Null also if this user may not run the ACL commands. */
     private @Nullable String dryRun(NodeAddress server, FollowerLogin login) {
         AdminConnection connection = connections.dataNode(server);
         try {

@@ -3,7 +3,7 @@ package dev.lockstep.topology;
 import org.jspecify.annotations.Nullable;
 
 /**
- * As whom a node logs in at its primary: its {@code masteruser} and {@code masterauth}.
+ * The login of a node at its primary: its {@code masteruser} and {@code masterauth}.
  *
  * @param user null: none is named
  * @param password null: it does not log in at all, whatever the user
@@ -17,7 +17,7 @@ record FollowerLogin(@Nullable String user, @Nullable String password) {
         return new FollowerLogin(masterUser.isEmpty() ? null : masterUser, masterAuth.isEmpty() ? null : masterAuth);
     }
 
-    /** Who it is then. */
+    /** The ACL user that the node becomes with this login. */
     String identity() {
         return user == null || password == null ? "default" : user;
     }

@@ -16,10 +16,10 @@ import org.jspecify.annotations.Nullable;
  */
 record Followers(SwitchoverRun run, NodeAddress primary, Collection<NodeAddress> nodes) {
 
-    /** Longer than a replica takes from being told to follow another primary to its link. */
+    /** Longer than a replica takes from REPLICAOF until its link is up. */
     private static final long LONG_SECONDS = 5;
 
-    /** Who does not follow it yet, for people; empty if all do. */
+    /** One sentence for each node that does not follow the primary yet. */
     List<String> missing() {
         ReplicationInfo leads = told(primary);
         List<String> missing = new ArrayList<>();
@@ -37,10 +37,7 @@ record Followers(SwitchoverRun run, NodeAddress primary, Collection<NodeAddress>
         return missing;
     }
 
-    /**
-     * Who has tried to follow for a while, and in vain; one that is late, or receives a copy, is none of these. To be called when
-     * they had time enough.
-     */
+    /** The nodes that have long tried to follow, in vain; not those that are late or receive a full copy. Call it after a wait. */
     Set<NodeAddress> shutOut() {
         ReplicationInfo leads = told(primary);
         Set<NodeAddress> out = new TreeSet<>();
@@ -61,7 +58,7 @@ record Followers(SwitchoverRun run, NodeAddress primary, Collection<NodeAddress>
         return out;
     }
 
-    /** As {@link #shutOut}, once that is clear: where all is slow, a node may have begun to try a moment ago. */
+    /** As {@link #shutOut}, but waits for a clear result: on a slow machine a node may only just have begun to try. */
     Set<NodeAddress> shutOutForGood() {
         Set<NodeAddress> out = new TreeSet<>();
         run.await(Duration.ofSeconds(LONG_SECONDS + 1), () -> {

@@ -16,10 +16,10 @@ import javax.net.ssl.SSLSocketFactory;
 import javax.net.ssl.TrustManager;
 import org.jspecify.annotations.Nullable;
 
-/** A context for TLS that somebody else has set up, in the form in which Netty takes one. */
+/** Passes the application's {@link SSLContext} to Netty, which takes one only from a security provider. */
 final class GivenSslContext extends Provider {
-    /* Lettuce has Netty make a context for each connection, and Netty has the JDK make it by the provider that it is given.
-     * This provider makes none: it always hands out the one that there is, and ignores what it shall be set up with. */
+    /* Lettuce has Netty make a context for each connection, and Netty has the JDK make it by the provider that it is given. This
+     * provider makes none: it always hands out the given context, and ignores the parameters for setting it up. */
 
     private static final long serialVersionUID = 1;
 
@@ -33,12 +33,11 @@ final class GivenSslContext extends Provider {
         });
     }
 
-    /** Has connections use it. */
     void use(SslContextBuilder ssl) {
         ssl.sslContextProvider(this);
     }
 
-    /** Passes on what is asked of it. */
+    /** Delegates to the given context. */
     private static final class Handed extends SSLContextSpi {
         private final SSLContext context;
 
@@ -50,7 +49,7 @@ final class GivenSslContext extends Provider {
         protected void engineInit(
                 KeyManager @Nullable [] keys, TrustManager @Nullable [] trusted, @Nullable SecureRandom random)
                 throws KeyManagementException {
-            // it is set up
+            // The context is set up already.
         }
 
         @Override

@@ -13,10 +13,10 @@ import org.jspecify.annotations.Nullable;
  *
  * @param name under which the sentinels know the primary
  * @param primary the verified primary
- * @param told what each data node that answered told, the primary included
+ * @param told the INFO of each data node that answered, the primary included
  * @param silent why other data nodes and sentinels did not answer, by their addresses
- * @param unreached the data nodes among the silent that did not even refuse to answer
- * @param sentinels those that answered
+ * @param unreached the silent data nodes that did not even send an error reply
+ * @param sentinels the sentinels that answered
  * @param cli for lines that people type
  */
 record GroupState(
@@ -45,7 +45,6 @@ record GroupState(
         return all;
     }
 
-    /** How many sentinels are there, and how many there should be. */
     Electorate electorate() {
         Set<String> ids = new HashSet<>();
         int others = 0;
@@ -59,7 +58,7 @@ record GroupState(
         return new Electorate(ids.size(), away.size(), 1 + others);
     }
 
-    /** The lines that have all sentinels forget who is gone for good. */
+    /** The lines that have all sentinels forget the servers that are gone for good. */
     List<String> forgetting() {
         return cli.forget(name, sentinels.stream().map(SentinelState::address).toList());
     }
@@ -82,7 +81,7 @@ record GroupState(
         return info == null ? null : info.priority();
     }
 
-    /** Whether a sentinel might choose it. */
+    /** Whether a sentinel might promote the replica. */
     boolean isPromotable(NodeAddress replica) {
         Integer own = priority(replica);
         return (own != null && own > 0)
@@ -91,7 +90,7 @@ record GroupState(
                         .anyMatch(seen -> seen.address().equals(replica) && seen.priority() > 0);
     }
 
-    /** A sentinel that takes a replica for dead which answers here; null if there is none. */
+    /** A sentinel that marks the replica as down although it answers this process; null if there is none. */
     @Nullable
     SentinelState blindTo(NodeAddress replica) {
         for (SentinelState sentinel : sentinels) {
@@ -111,13 +110,13 @@ record GroupState(
         return blindTo(replica) != null;
     }
 
-    /** Whether it lives, as its primary says, and was not reached: perhaps it was only busy. */
+    /** Whether the replica was not reached although its primary hears from it. It may only have been busy. */
     boolean isBusy(NodeAddress replica) {
         ReplicationInfo leads = told.get(primary);
         return leads != null && unreached.contains(replica) && AnnouncedAddress.isInStep(leads, replica);
     }
 
-    /** Whether it may look better in a moment. */
+    /** Whether a second look may find the group in a better state. */
     boolean isUnsettled() {
         return replicas().stream().anyMatch(replica -> isMisjudged(replica) || isBusy(replica));
     }

@@ -14,30 +14,30 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The moment of a switchover under Sentinel in which nobody takes writes: from the old primary's last to the new one's first. */
+/** The part of a Sentinel switchover in which no node takes writes: from the old primary's last write to the new one's first. */
 final class Handover {
     /* SENTINEL FAILOVER alone loses what the old primary acknowledges until it is demoted, 10 to 11 s later. So:
      *
-     *   1. Hold writes back at the old primary, then read its offset: nothing acknowledged lies beyond.
+     *   1. Hold writes back at the old primary, then read its offset: no acknowledged write has a higher one.
      *   2. Wait until every replica that may be chosen has applied that much.
      *   3. Order the failover, and wait until a replica says that it is a primary.
-     *   4. Make the old primary its replica, and only then let go of the writers: they are told READONLY, never executed.
+     *   4. Make the old primary its replica, and only then release the writers: they get READONLY, and nothing is executed.
      *
-     * A primary pings its replicas every 10 s, and that adds to its history though writes are held back. Between 3 and 4 it would
-     * part the two histories: the old primary would need a full copy, and clients would take their last writes for lost. So it does
-     * not ping meanwhile.
+     * A primary pings its replicas every 10 s, and that adds to its history though writes are held back. Between 3 and 4 a ping would
+     * split the two histories: the old primary would need a full copy, and clients would take their last writes for lost. So pings are
+     * suspended meanwhile.
      *
-     * If it ends before 3, writes are let go, and all is as it was. If nobody is promoted in 3, a frozen sentinel or replica
-     * may still carry the order out when it thaws, and the old primary will have taken writes by then. So the order is called
-     * off first (SENTINEL RESET): on the connection on which it went out, so that even a frozen sentinel reads the two
-     * together. A replica that promotes itself after that finds no sentinel that follows it; they make it a replica again.
+     * If the handover ends before 3, writes are released, and nothing has changed. If no replica is promoted in 3, a frozen sentinel
+     * or replica may still carry out the order later, when the old primary has taken writes again. So SENTINEL RESET cancels the order
+     * first. It goes out on the order's connection, so that even a frozen sentinel reads the two together. If a replica promotes
+     * itself after that, no sentinel names it, and the sentinels make it a replica again.
      *
-     * If this process dies, the pause ends by itself, but not before the sentinels have demoted the old primary in case they
-     * were told to. */
+     * If this process dies, the pause ends by itself, but not before the sentinels have demoted the old primary in case they got the
+     * order. */
 
     private static final Logger LOG = LoggerFactory.getLogger(Handover.class);
 
-    /** Longer than what may go before the order, a promotion, and the demotion by sentinels (11.3 s) take together. */
+    /** Longer than the steps before the order, a promotion, and the demotion by sentinels (11.3 s) together. */
     private static final Duration PAUSE = Duration.ofSeconds(20);
 
     private static final Duration CATCH_UP = Duration.ofMillis(800);
@@ -50,7 +50,7 @@ final class Handover {
     private static final Duration DEMOTION = Duration.ofSeconds(3);
 
     private static final String PINGS = "repl-ping-replica-period";
-    /** In seconds. If nobody puts the old value back, replicas still hear the sentinels' messages. */
+    /** In seconds. If the old value is never restored, replicas still hear the sentinels' messages. */
     private static final String HARDLY_EVER = "1000000";
 
     private final SwitchoverRun run;
@@ -74,7 +74,7 @@ final class Handover {
     /** Returns when the new primary takes writes and the old one turns them away. */
     Switchover run() {
         List<NodeAddress> candidates = decision.candidates();
-        candidates.forEach(run::replication); // connects, and finds out who is slow, before anybody waits for it
+        candidates.forEach(run::replication); // connects, and finds slow replicas, before writes wait
         run.orStop();
         holdPings();
         long pausedAt = run.now();
@@ -102,7 +102,7 @@ final class Handover {
         String before;
         try {
             before = old.askForMap("CONFIG", "GET", PINGS).getOrDefault(PINGS, "10");
-            setPings(before); // whether it is allowed
+            setPings(before); // checks the permission
         } catch (RedisCommandExecutionException e) {
             LOG.info("{} may ping its replicas while it hands over: {}", old, e.getMessage());
             return;
@@ -116,7 +116,7 @@ final class Handover {
         old.ask("CONFIG", "SET", PINGS, seconds);
     }
 
-    /** Returns where the old primary stands when it takes no more writes. */
+    /** Pauses writes at the old primary, and returns its final position. */
     private Position pause() {
         undo.remember("CLIENT UNPAUSE at " + old, () -> old.ask("CLIENT", "UNPAUSE"));
         old.ask("CLIENT", "PAUSE", Long.toString(PAUSE.toMillis()), "WRITE");
@@ -143,7 +143,7 @@ final class Handover {
         return "the primary is at " + last.brief() + ", " + String.join(", ", each);
     }
 
-    /** Has the sentinel promote a replica. Returns what that one says of itself as a primary. */
+    /** Has the sentinel promote a replica. Returns that replica with its INFO as a primary. */
     private Map.Entry<NodeAddress, ReplicationInfo> promoted(Position last) {
         NodePoll poll = new NodePoll(run, decision.candidates());
         long orderedAt = run.now();
@@ -224,7 +224,7 @@ final class Handover {
         run.await(ORDER_ANSWERED, reset::isDone);
     }
 
-    /** Who has promoted itself meanwhile has taken no write, since no client was sent there: it follows the old one again. */
+    /** Makes a replica that was promoted meanwhile follow the old primary again. It has no writes, since no client was sent there. */
     private void takeBack(NodePoll poll, Position last) {
         if (poll.await(LAST_LOOK, told -> successor(told, last) != null)) {
             NodeAddress stray =
@@ -274,7 +274,7 @@ final class Handover {
                 group.name(), group.primary(), to, gap, cut, info.position().history(), remarks);
     }
 
-    /** So that the old primary is a replica even if it is restarted, as sentinels do it too. */
+    /** Keeps the old primary a replica over a restart. Sentinels do the same. */
     private void rewrite() {
         try {
             old.ask("CONFIG", "REWRITE");

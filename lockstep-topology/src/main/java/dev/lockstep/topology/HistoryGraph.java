@@ -7,16 +7,15 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How the histories of one shard descend from each other, as its primaries have told, and so what became of a position.
+ * Records how the histories of one shard descend from each other, as its primaries report it, and so whether a position survived.
  *
  * <p>Thread-safe. Grows by one small entry per failover or restart.
  */
 public final class HistoryGraph {
-    /* A promoted node continues the numbering of its parent history: its replid2 names the parent and
-     * second_repl_offset is the first byte that is its own. A position (H, o) survived on a primary of history N exactly
-     * if a chain of such edges leads from N to H and o lies within the smallest cut on the way. Only a primary may be
-     * asked: a replica that re-attaches by a partial resync records its own offset of that moment, which understates the
-     * common prefix. A position that was once cut off never becomes valid again. */
+    /* A promoted node continues the numbering of its parent history: its replid2 names the parent and second_repl_offset is the first
+     * byte that is its own. A position (H, o) survived on a primary of history N exactly if a chain of such edges leads from N to H
+     * and o is within the smallest cut on the way. Only a primary may be asked: a replica that re-attaches by a partial resync records
+     * its own offset of that moment, which understates the common prefix. A position that was once cut off never becomes valid again. */
 
     /** What became of a position. */
     public enum Fate {
@@ -32,7 +31,7 @@ public final class HistoryGraph {
 
     private final Map<String, Edge> parents = new ConcurrentHashMap<>();
 
-    /** Remembers the descent that a node tells while it is a primary; what replicas tell is ignored. */
+    /** Remembers the descent that a primary reports; a replica's report is ignored. */
     public void learn(ReplicationInfo info) {
         if (info.role() == Role.PRIMARY && info.parentHistory() != null) {
             continues(info.position().history(), info.parentHistory(), info.parentCut());
@@ -40,8 +39,8 @@ public final class HistoryGraph {
     }
 
     /**
-     * Remembers that a primary took a new history because its first replica attached: it has lost nothing, but tells no
-     * parent. Anything else that happened between the two answers is ignored.
+     * Remembers that a primary took a new history because its first replica attached: it has lost nothing, but reports no parent.
+     * Anything else that happened between the two answers is ignored.
      *
      * @param before what the same process said the last time; null if it is not known
      */

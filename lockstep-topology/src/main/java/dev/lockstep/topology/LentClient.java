@@ -12,8 +12,8 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A Lettuce client on the threads of a user, who goes on owning them. His tracing hears nothing of it, and his metrics only what
- * is passed on: most of what is asked here is none of the application's commands.
+ * A Lettuce client on threads that the application owns. The application's tracing sees none of its commands, and its metrics only those
+ * that are passed on: most of these commands are not the application's.
  */
 public class LentClient extends RedisClient {
 
@@ -21,7 +21,7 @@ public class LentClient extends RedisClient {
 
     private final ClientResources given;
 
-    /** @param passOn makes of the user's recorder the one that is told how long commands took */
+    /** @param passOn turns the application's latency recorder into this client's */
     protected LentClient(ClientResources given, UnaryOperator<CommandLatencyRecorder> passOn) {
         this(given, passOn, null);
     }
@@ -33,7 +33,7 @@ public class LentClient extends RedisClient {
         this.given = given;
     }
 
-    /** The same resources if nothing is different; else others, which may be shut down and leave the user's threads alone. */
+    /** The given resources if nothing differs. Otherwise a copy, whose shutdown leaves the application's threads running. */
     private static ClientResources own(
             ClientResources resources, UnaryOperator<CommandLatencyRecorder> passOn, @Nullable Delay reconnect) {
         CommandLatencyRecorder recorder = resources.commandLatencyRecorder();
@@ -42,7 +42,7 @@ public class LentClient extends RedisClient {
         }
         ClientResources.Builder own = resources
                 .mutate()
-                // Named again, so that they stay the user's to shut down
+                // Set explicitly, so that only the application shuts them down.
                 .eventLoopGroupProvider(resources.eventLoopGroupProvider())
                 .eventExecutorGroup(resources.eventExecutorGroup())
                 .timer(resources.timer())

@@ -3,11 +3,11 @@ package dev.lockstep.topology;
 import org.jspecify.annotations.Nullable;
 
 /**
- * As whom this process speaks to one kind of server.
+ * The login of this process at one kind of server: data nodes or sentinels.
  *
- * @param username null: the default user, or whom the provider names
+ * @param username null: the default user, or the user that the provider names
  * @param password as it is known when the deployment is made; null: none is sent, or the provider gives it
- * @param asked asked at each new connection; null: what is known counts
+ * @param asked the provider for each new connection; null: the fixed user and password count
  */
 record Login(
         @Nullable String username,
@@ -22,7 +22,6 @@ record Login(
         return new Login(username, passwords.password(), Credentials.from(passwords));
     }
 
-    /** Whether anything is said of user or password. */
     boolean isGiven() {
         return username != null || hasPassword();
     }

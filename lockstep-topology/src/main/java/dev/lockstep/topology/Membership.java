@@ -6,13 +6,10 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 
-/**
- * Which servers belong to the deployment: those that somebody who should know lists, and for a grace those that
- * somebody listed until recently.
- */
+/** The servers of a deployment: those that a sentinel or a node lists now, or has listed within a grace period. */
 final class Membership {
-    /* The grace is there because lists have holes: a sentinel that has just switched its primary, or a primary that has
-     * just been promoted, lists its replicas again only as they report. */
+    /* Lists have gaps: a sentinel that has just switched its primary, or a primary that has just been promoted, lists its replicas
+     * again only as they report. */
 
     static final long GRACE = Duration.ofSeconds(3).toNanos();
 
@@ -21,8 +18,8 @@ final class Membership {
     /**
      * Takes the present lists.
      *
-     * @param listed everybody who is on some list now
-     * @param informed whether somebody who should know was heard; if not, nobody is forgotten
+     * @param listed every server that is on some list now
+     * @param informed whether a reliable list was received; if not, no member is dropped
      * @return the members, which include all that are listed
      */
     Set<NodeAddress> update(Set<NodeAddress> listed, boolean informed, long now) {

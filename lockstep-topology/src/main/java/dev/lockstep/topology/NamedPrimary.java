@@ -1,7 +1,4 @@
 package dev.lockstep.topology;
 
-/**
- * Who somebody that should know calls the primary of a shard, and in which configuration epoch: one sentinel, or the map
- * of a Redis Cluster, which names the node that claims the shard's slots.
- */
+/** The primary that a sentinel names, or the slots' owner in the map of a Redis Cluster, with its configuration epoch. */
 record NamedPrimary(NodeAddress primary, long epoch) {}

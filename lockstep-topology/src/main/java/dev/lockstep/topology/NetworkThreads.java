@@ -7,8 +7,8 @@ import io.lettuce.core.resource.Transports;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The threads and timers that connections need, for one owner. Lettuce by itself ends the event loops with the last client, and
- * a timer of a connection that failed a moment before then finds none: an error in the log of whoever closes after a failover.
+ * The threads and timers that connections need, for one owner. Lettuce by itself ends the event loops with the last client, and a timer
+ * of a connection that failed a moment before then finds none. A program that closes after a failover would log an error.
  */
 public final class NetworkThreads implements AutoCloseable {
 
@@ -53,7 +53,7 @@ public final class NetworkThreads implements AutoCloseable {
                 .awaitUninterruptibly(5, TimeUnit.SECONDS);
     }
 
-    /** To be called when all that uses them is closed. */
+    /** Ends the threads. Close every client that uses them first. */
     @Override
     public void close() {
         endTimers();

@@ -9,7 +9,7 @@ final class NewerLettuceOptions {
     private NewerLettuceOptions() {}
 
     static void applyTo(ClientOptions.Builder options) {
-        // Only pays for taking commands out of the middle, which nobody does.
+        // This queue only helps to remove commands from the middle, which Lockstep never does.
         ifKnown(() -> options.useHashIndexQueue(false));
         ifKnown(() -> options.maintNotificationsConfig(MaintNotificationsConfig.disabled()));
     }

@@ -11,9 +11,9 @@ import org.jspecify.annotations.Nullable;
  * @param reachable whether it answered its last probe in time
  * @param problem why it is not reachable, for people; null while it is
  * @param version the server's name and version such as {@code redis 7.0.15}; null until it has answered once
- * @param promotable whether it may become the primary of its shard, as far as known. Not so: a replica of a Sentinel group
- *     whose priority is 0 for every sentinel, one of a Redis Cluster that says {@code nofailover}, and whoever receives the
- *     replication stream without being a server that answers
+ * @param promotable whether it may become the primary of its shard, as far as known. Not so: a replica of a Sentinel group whose priority
+ *     is 0 for every sentinel, one of a Redis Cluster that says {@code nofailover}, and a tool that receives the replication stream but
+ *     does not answer as a server
  */
 public record Node(
         NodeAddress address,
@@ -27,7 +27,7 @@ public record Node(
     /** The problem of a server that has neither answered nor failed to. */
     public static final String NOT_ASKED = "not asked yet";
 
-    /** The same with other words for what is wrong with it. */
+    /** The same node with another text for its problem. */
     Node explained(String why) {
         return new Node(address, runId, info, reachable, why, version, promotable);
     }

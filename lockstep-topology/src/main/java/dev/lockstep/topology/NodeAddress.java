@@ -20,7 +20,7 @@ public record NodeAddress(String host, int port) implements Comparable<NodeAddre
     /**
      * Reads {@code host:port}, with an IPv6 host in brackets.
      *
-     * @throws IllegalArgumentException if it is none, with what was expected
+     * @throws IllegalArgumentException if the text is no address, with what was expected
      */
     public static NodeAddress parse(String text) {
         int colon = text.lastIndexOf(':');
@@ -36,17 +36,17 @@ public record NodeAddress(String host, int port) implements Comparable<NodeAddre
                 bracketed ? host.substring(1, host.length() - 1) : host, Integer.parseInt(text.substring(colon + 1)));
     }
 
-    /** Whether the host is an IP address, so that nobody has to be asked where it is. */
+    /** Whether the host is an IP address, which needs no DNS lookup. */
     boolean isNumeric() {
         return host.indexOf(':') >= 0 || host.matches("[0-9.]+");
     }
 
-    /** Whether it leads to the machine itself, whoever asks. */
+    /** Whether the address leads every machine to itself. */
     public boolean isLoopback() {
         return host.startsWith("127.") || host.equals("::1") || host.equalsIgnoreCase("localhost");
     }
 
-    /** The host, as it stands before a port. */
+    /** The host as it is written before a port: an IPv6 address in brackets. */
     String place() {
         return host.indexOf(':') >= 0 ? "[" + host + "]" : host;
     }

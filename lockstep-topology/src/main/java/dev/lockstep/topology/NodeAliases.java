@@ -3,20 +3,20 @@ package dev.lockstep.topology;
 import java.util.Map;
 
 /**
- * The one address under which each node is known that others name in several ways: by an IP address, by a host name.
+ * Maps the several addresses of a node, such as its IP address and its host name, to the one that the watcher uses.
  *
- * <p>Thread-safe: the watcher's thread writes, anybody reads.
+ * <p>Thread-safe: the watcher's thread writes, any thread reads.
  */
 final class NodeAliases {
 
     private volatile Map<NodeAddress, NodeAddress> aliases = Map.of();
 
-    /** Takes for each other address of a node the one under which it is known. */
+    /** Replaces the table from aliases to main addresses. */
     void are(Map<NodeAddress, NodeAddress> seen) {
         aliases = Map.copyOf(seen);
     }
 
-    /** The address under which a node is known that somebody names so; the same if it has no other. */
+    /** The main address of a node; the argument itself if it is no alias. */
     NodeAddress known(NodeAddress named) {
         return aliases.getOrDefault(named, named);
     }

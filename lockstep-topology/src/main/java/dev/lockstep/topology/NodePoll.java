@@ -9,7 +9,7 @@ import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** What some data nodes say of themselves, each asked again as soon as it has answered: a frozen one holds up no other. */
+/** Polls INFO replication of some data nodes. Each is asked again as soon as it has answered, so a frozen one delays no other. */
 final class NodePoll {
 
     private static final Logger LOG = LoggerFactory.getLogger(NodePoll.class);
@@ -24,7 +24,7 @@ final class NodePoll {
         this.nodes = nodes;
     }
 
-    /** Asks until what they last told is as wanted; false if it is not within the bound. */
+    /** Polls until the latest answers meet the condition; false if they do not within the bound. */
     boolean await(Duration bound, Predicate<Map<NodeAddress, ReplicationInfo>> wanted) {
         return run.await(bound, () -> {
             nodes.forEach(this::turn);
@@ -47,7 +47,7 @@ final class NodePoll {
         asked.put(node, run.dataNode(node).send("INFO", "replication"));
     }
 
-    /** The last word of each that has answered. */
+    /** The latest answer of each node that has answered. */
     Map<NodeAddress, ReplicationInfo> told() {
         return told;
     }

@@ -36,7 +36,7 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
     private boolean mapNow = true;
     private PreferredHosts hosts = PreferredHosts.NONE;
 
-    /** Where the nodes were said to be when {@link #hosts} were asked for; null: to be asked. */
+    /** The nodes' addresses when {@link #hosts} was read; null if it must be read again. */
     private @Nullable Set<ClusterNodes.Place> placesOfHosts;
 
     NodeProbe(NodeAddress address, ProbeContext context) {
@@ -75,7 +75,7 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
     /** The text of CLUSTER NODES, or why there is none: a server that is no node of a cluster refuses it. */
     record MapAnswer(@Nullable String text, @Nullable Throwable refusal) {}
 
-    /** Null for the answer of a cluster without slots, which tells nothing yet. */
+    /** Null for the answer of a cluster without slots, which names no hosts yet. */
     private @Nullable PreferredHosts hosts(@Nullable List<Object> slots, @Nullable Throwable refusal) {
         if (slots == null) {
             LOG.debug(
@@ -135,7 +135,7 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
             mapNow = true;
         }
         ClusterNodes seen = told.reached(hosts, address, context.deployment().addressTranslation());
-        // Most say the same as the last one, and what is the same need not be decided again
+        // Most replies equal the last one, and an equal map needs no new decision.
         map = seen.equals(map) ? map : seen;
     }
 
@@ -163,14 +163,14 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
         }
     }
 
-    /** Asks again at once, and remembers to until an answer comes that was asked for after this moment. */
+    /** Polls at once, and again until a poll that was sent after this moment is answered. */
     void suspect(long now) {
         suspected = true;
         suspectedAt = now;
         pollNow();
     }
 
-    /** Whether no connection to it can be made, or the last one was lost: more than an answer that is late. */
+    /** Whether the node takes no connection, or the last one was lost. That is worse than a late answer. */
     boolean deaf() {
         return tried() && link.connection() == null;
     }
@@ -196,21 +196,21 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
         return info;
     }
 
-    /** Its map; null until it told one. It is as old as the last answer if the node is not reachable. */
+    /** The node's slot map; null until it has reported one. While the node is unreachable, this is its last answer. */
     @Nullable
     ClusterNodes map() {
         return map;
     }
 
-    /** Its map as it stands now; null if it does not answer. */
+    /** The node's present slot map; null if the node does not answer. */
     @Nullable
     ClusterReply word() {
         return map == null || !reachable() ? null : new ClusterReply(address, map, mapAskedAt);
     }
 
     /**
-     * As input of a decision. In a Redis Cluster a node counts as a primary only if its map says so too: of the two that
-     * are asked together one may be a moment older, and nobody is primary by halves.
+     * The node's state as input of a decision. In a Redis Cluster a node counts as a primary only if its map says so too, since one of
+     * the two replies may be a moment older than the other.
      */
     NodeState state() {
         boolean primary = info != null && info.role() == Role.PRIMARY;
@@ -225,7 +225,7 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
                 address, runId, info, reachable(), problem == null ? null : problem.text(), version, promotable);
     }
 
-    /** Takes whether somebody may promote the node; see {@link Node#promotable}. */
+    /** See {@link Node#promotable}. */
     void promotable(boolean whether) {
         promotable = whether;
     }

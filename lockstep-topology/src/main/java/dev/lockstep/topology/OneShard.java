@@ -50,7 +50,7 @@ final class OneShard implements Shards {
         return turned ? now : due;
     }
 
-    /** What answers under several addresses, such as a name and an IP address, is one node: its process has one run id. */
+    /** Treats addresses that answer with one run id, such as a host name and an IP address, as one node. */
     private void merge() {
         Map<String, NodeAddress> places = new HashMap<>();
         Set<NodeAddress> named = sentinels == null ? Set.of() : sentinels.dataNodes();
@@ -74,7 +74,7 @@ final class OneShard implements Shards {
         context.names().are(aliases);
     }
 
-    /** The address of the two that goes on counting: a change would look like a failover. */
+    /** Chooses the main address of a node. It must stay the same, since a change would look like a failover. */
     private NodeAddress better(NodeAddress one, NodeAddress other, Set<NodeAddress> named) {
         if (one.equals(watch.believed()) || other.equals(watch.believed())) {
             return one.equals(watch.believed()) ? one : other;
@@ -127,7 +127,7 @@ final class OneShard implements Shards {
         }
         NodeAddress believed = watch.believed();
         if (believed != null) {
-            return believed; // a list is no witness: from now on only histories tell of a successor
+            return believed; // seeds are no witness: from now on only histories show a successor
         }
         Comparator<ReplicationInfo> lead = Comparator.<ReplicationInfo>comparingInt(
                         info -> info.replicas().size())

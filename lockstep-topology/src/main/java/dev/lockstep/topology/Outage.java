@@ -6,8 +6,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The time in which a shard has no primary that answers, for the log: one line when it has lasted for a while, and one when
- * it is over, however many calls wait or fail. Time is an argument.
+ * Decides what to log while a shard has no primary that answers: one line when the outage has lasted a while, and one when it is over,
+ * however many calls wait or fail. Time is an argument.
  */
 final class Outage {
 
@@ -20,18 +20,18 @@ final class Outage {
     private long since;
 
     /**
-     * What to tell now; null for nothing.
+     * A line for the log.
      *
      * @param warning whether the outage has begun; else it is over
      */
     record Line(boolean warning, String text) {}
 
     /**
-     * Takes how it stands.
+     * Takes the shard's present state. Returns the line to log, or null.
      *
      * @param answers whether there is a primary that answers
      * @param lastSeen when one did, in nanoseconds of the watcher's clock; else when it was first looked for
-     * @param why why there is none, only asked for when it is told
+     * @param why gives the reason for the outage; called only for a warning
      */
     @Nullable
     Line look(boolean answers, long lastSeen, Supplier<String> why, long now) {

@@ -6,8 +6,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Credentials whose password is read from its file again for each new connection. While the file cannot be used, perhaps
- * since somebody is writing it, the password that it had before counts.
+ * Credentials whose password is read from its file again for each new connection. While the file cannot be used, perhaps since it is
+ * being written, the previous password counts.
  */
 final class PasswordFile {
 
@@ -27,7 +27,7 @@ final class PasswordFile {
         this.password = file.read();
     }
 
-    /** As it was read last. */
+    /** The password that was read last. */
     String password() {
         return password;
     }

@@ -8,7 +8,7 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** One block of a PEM file: what it is called, the headers before its bytes, and these. */
+/** One block of a PEM file: its label, its headers and its bytes. */
 final class Pem {
 
     private static final Pattern BLOCK =
@@ -25,7 +25,7 @@ final class Pem {
         this.bytes = bytes;
     }
 
-    /** All blocks of a file; what stands between them is for people. None if it is no PEM file. */
+    /** All blocks of a file; text between them is ignored. None if it is no PEM file. */
     static List<Pem> blocks(byte[] file) {
         List<Pem> blocks = new ArrayList<>();
         Matcher matcher = BLOCK.matcher(text(file));

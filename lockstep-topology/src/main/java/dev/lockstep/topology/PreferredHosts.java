@@ -7,24 +7,23 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The hosts by which a node of a Redis Cluster wants itself and the others to be reached, as it answers {@code CLUSTER
- * SLOTS}. Immutable.
+ * The endpoints that a node of a Redis Cluster prefers for itself and the others, from {@code CLUSTER SLOTS}. Immutable.
  *
- * @param hosts by the ids of nodes: a name or an IP address; empty for the host by which the teller itself is reached; ?
- *     for a name that the teller does not know
+ * @param hosts by the ids of nodes: a name or an IP address; empty for the host by which the reporting node itself is reached; ? for a
+ *     name that the reporting node does not know
  * @param byName whether host names are preferred
- * @param unknown whether no host is told at all
+ * @param unknown whether no host is reported at all
  */
 record PreferredHosts(Map<String, String> hosts, boolean byName, boolean unknown) {
-    /* CLUSTER NODES tells every IP address and every name, but not which of them is meant for clients. That is
+    /* CLUSTER NODES reports every IP address and every name, but not which of them is meant for clients. That is
      * cluster-preferred-endpoint-type, which only CLUSTER SLOTS and redirections follow:
      *
      *   ip                the IP address, as in CLUSTER NODES
      *   hostname          the announced name; ? for a node that has announced none
      *   unknown-endpoint  nothing: what is between us and the nodes has one host and a port for each of them
      *
-     * The first column of CLUSTER SLOTS is that host, and beside it stands what else is known of the node: its IP address
-     * only if it is not the preferred one. A node without slots is not in it; it is reached in the way of the others. */
+     * The first column of CLUSTER SLOTS is that host, and the last column has what else is known of the node: its IP address only if
+     * it is not the preferred one. A node without slots is not in it; it is reached in the way of the others. */
 
     static final PreferredHosts NONE = new PreferredHosts(Map.of(), false, false);
 
@@ -36,7 +35,7 @@ record PreferredHosts(Map<String, String> hosts, boolean byName, boolean unknown
         hosts = Map.copyOf(hosts);
     }
 
-    /** Reads the reply to {@code CLUSTER SLOTS}; what it tells in another form than expected is left out. */
+    /** Reads the reply to {@code CLUSTER SLOTS}; an entry of an unexpected form is left out. */
     static PreferredHosts parse(List<?> slots) {
         Map<String, String> hosts = new HashMap<>();
         boolean byName = false;
@@ -57,16 +56,16 @@ record PreferredHosts(Map<String, String> hosts, boolean byName, boolean unknown
         return new PreferredHosts(hosts, byName, unknown);
     }
 
-    /** Whether no node was told of: the cluster has no slots yet, or the reply could not be read. */
+    /** Whether the reply named no node: the cluster has no slots yet, or the reply could not be read. */
     boolean isEmpty() {
         return hosts.isEmpty();
     }
 
     /**
-     * A node of the teller's map at the address by which this process is to reach it, its other address beside it.
+     * A node of the reporting node's map, with the address that this process is to use, and its other address as the alias.
      *
-     * @param asked where the teller was asked
-     * @param translation whose word counts more: who translates a node's IP address knows how to reach it
+     * @param asked the address at which the reporting node was asked
+     * @param translation outranks the preferred host: a user who translates a node's IP address knows how to reach it
      */
     ClusterNode placed(ClusterNode node, NodeAddress asked, UnaryOperator<NodeAddress> translation) {
         NodeAddress told = node.address();
@@ -88,7 +87,7 @@ record PreferredHosts(Map<String, String> hosts, boolean byName, boolean unknown
         return preferred.equals(plain) ? node.at(plain, named) : node.at(preferred, plain);
     }
 
-    /** Null for the address that CLUSTER NODES tells. */
+    /** Null for the address that CLUSTER NODES reports. */
     private @Nullable String host(ClusterNode node) {
         String host = hosts.get(node.id());
         if (host == null && unknown) {

@@ -4,11 +4,11 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Who is held to be the primary of a shard, and on what grounds. Immutable.
+ * The node that the watcher accepts as the primary of a shard, and the grounds for it. Immutable.
  *
  * @param primary the node that was verified last; null before the first
  * @param demoted whether it has said since that it is a replica, so that the shard has no primary
- * @param history the last history that it told as a primary
+ * @param history the last history that it reported as a primary
  * @param epoch the highest sentinel epoch that was accepted; -1 before any
  * @param verifiedAt when it last answered as a primary, in nanoseconds of the watcher's clock
  * @param strays histories of nodes that called themselves primary while this one demonstrably was
@@ -33,7 +33,7 @@ record PrimaryBelief(
         return demoted ? null : primary;
     }
 
-    /** The same node, reached elsewhere. */
+    /** The same belief with another address of the primary. */
     PrimaryBelief at(NodeAddress address) {
         return new PrimaryBelief(address, demoted, history, epoch, verifiedAt, strays);
     }

@@ -7,41 +7,41 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The decision who is primary of a shard: a pure function of what was believed and what was observed.
+ * Decides which node is the primary of a shard: a pure function of the previous belief and the observations.
  *
  * @param belief what to believe from now on
  * @param why on what grounds another node was accepted, for people; null if none was
  */
 record PrimaryDecision(PrimaryBelief belief, @Nullable String why) {
-    /* Nobody is believed about another; every rule ends with the node's own answer that it is a primary. In order:
+    /* No report about another node is enough: every rule ends with the node's own answer that it is a primary. In order:
      *
-     *  1. A majority of all witnesses (the sentinels; or the map of a cluster, which is one witness and names who claims
-     *     the shard's slots) names another node in a higher epoch than any accepted before: it is the primary, even while
-     *     the old one still answers (it is being demoted and does not know it yet).
+     *  1. A majority of all witnesses (the sentinels; or the map of a cluster, which is one witness and names the node that claims the
+     *     shard's slots) names another node in a higher epoch than any accepted before: it is the primary, even while the old one
+     *     still answers (it is being demoted and does not know it yet).
      *  2. The primary answers as a primary: it stays. Its history may be a new one (restarted in place).
      *  3. It is silent or says that it is a replica. Then, from the strongest evidence to the weakest:
      *     a. any witness names another in a higher epoch: epochs are only handed out by a majority, so this is news;
      *     b. it follows a primary now, in whose history it is;
-     *     c. another primary continues its history: a node that was promoted a moment ago. Sentinels will tell 0.75 to
-     *        2 s later, the other nodes of a cluster within a heartbeat of their bus;
-     *     d. a majority has named another for PATIENCE: an aborted failover, or sentinels that were set up anew.
-     *        In a cluster: slots that were handed back without a new epoch (DELSLOTS, ADDSLOTS).
-     *     e. sentinels of whom none was ever heard of name, for as long, a primary whose data never had anything to do with
-     *        the present ones: the whole deployment was set up anew, and its epochs begin anew too. One of them is
-     *        enough, as it is at start, since no majority of the former group will ever speak again. A sentinel that was
-     *        cut off from its group and names an old primary has kept its id and lists the others: it is no stranger. And
-     *        an old primary, even if a sentinel that has lost its memory names it, shares its history with the present one.
+     *     c. another primary continues its history: a node that was promoted a moment ago. Sentinels report it 0.75 to 2 s later, the
+     *        other nodes of a cluster within a heartbeat of their bus;
+     *     d. a majority has named another for PATIENCE: an aborted failover, or sentinels that were set up again. In a cluster: slots
+     *        that were handed back without a new epoch (DELSLOTS, ADDSLOTS).
+     *     e. sentinels that were never seen before name, for as long, a primary whose history is unrelated to the present one: the
+     *        whole deployment was set up again, and its epochs start again too. One such sentinel is enough, as at start, since the
+     *        former group will never have a majority again. A sentinel that was cut off from its group and names an old primary does
+     *        not count: it has kept its id and lists the others. Nor does an old primary that a sentinel without its state names: its
+     *        history is related to the present one.
      *  4. Else the old one stays, silent; or, if it said that it is a replica, there is none.
      *
      * An epoch alone does not make news: after two failovers in short order the second may be known by 3c while the first
      * is still being announced. A node whose history the present one continues is older, whatever the epoch.
      *
-     * So an old primary that comes back from the dead and still calls itself primary changes nothing: its history does
-     * not continue the present one (3c), and witnesses that name it are either fewer or in an older epoch (1, 3a).
-     * In a cluster its own claim has the lower epoch, so that the map does not name it at all.
+     * So an old primary that comes back and still calls itself primary changes nothing: its history does not continue the present one
+     * (3c), and witnesses that name it are either fewer or in an older epoch (1, 3a). In a cluster its own claim has the lower epoch,
+     * so that the map does not name it at all.
      *
-     * Rule 3c must not fall for a copy that somebody detached (REPLICAOF NO ONE) for a backup: such a stray called
-     * itself primary while the real one demonstrably still was, which the successor of a dead primary cannot do. */
+     * Rule 3c must not accept a replica that an operator detached (REPLICAOF NO ONE) for a backup. Such a stray called itself primary
+     * while the real one demonstrably still was, which the successor of a dead primary cannot do. */
 
     static final long PATIENCE = Duration.ofSeconds(10).toNanos();
 
@@ -88,7 +88,7 @@ record PrimaryDecision(PrimaryBelief belief, @Nullable String why) {
         return new PrimaryDecision(demoted ? before.asDemoted() : before, null);
     }
 
-    /** Without any belief: the newest word, unless a node that answers goes beyond it. */
+    /** The first decision: the primary that is named in the highest epoch, unless an answering node has succeeded it. */
     private static PrimaryDecision first(PrimaryBelief before, Evidence evidence, long now) {
         NamedPrimary word = evidence.newest();
         NodeState named = word == null ? null : evidence.node(word.primary());
@@ -177,7 +177,7 @@ record PrimaryDecision(PrimaryBelief belief, @Nullable String why) {
         return order >= 0 ? one : other;
     }
 
-    /** Whether a word names another node in a newer epoch, and that node confirms it. */
+    /** Whether a witness names another node in a newer epoch, and that node confirms it. */
     private static boolean isNews(NamedPrimary word, PrimaryBelief before, Evidence evidence) {
         String history = historyOfOtherPrimary(word, before, evidence);
         return word.epoch() > before.epoch()

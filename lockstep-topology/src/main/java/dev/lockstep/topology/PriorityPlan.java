@@ -9,8 +9,8 @@ final class PriorityPlan {
     private PriorityPlan() {}
 
     /**
-     * The priorities to set so that the target has the lowest one, which is the one that is preferred. Nobody's becomes 0, so
-     * that a failover finds all its candidates even if nobody puts the old values back.
+     * The priorities to set so that the target has the lowest one, which is the one that is preferred. No priority becomes 0, so a
+     * failover finds all its candidates even if the old values are never restored.
      *
      * @param present the priorities of the replicas, the target's included; 0: never to be promoted
      */

@@ -68,7 +68,7 @@ final class PrivateKeys {
         return Der.element(Der.SEQUENCE, VERSION, Der.element(Der.SEQUENCE, algorithm), Der.element(Der.OCTETS, key));
     }
 
-    /** The curve, which the older form names behind the key. */
+    /** The curve, which the older form names after the key. */
     private static byte[] curve(byte[] key) throws GeneralSecurityException {
         Der parts = new Der(new Der(key).next());
         while (parts.hasMore()) {
@@ -89,7 +89,7 @@ final class PrivateKeys {
         String algorithm = "";
         try {
             EncryptedPrivateKeyInfo info = new EncryptedPrivateKeyInfo(key);
-            // PBES2 is the name of a family. Which member it is only the parameters say, and that in their text.
+            // PBES2 is the name of a family. Only the text of the parameters names the member.
             algorithm = info.getAlgName().equals("PBES2") || info.getAlgName().equals("1.2.840.113549.1.5.13")
                     ? String.valueOf(info.getAlgParameters())
                     : info.getAlgName();

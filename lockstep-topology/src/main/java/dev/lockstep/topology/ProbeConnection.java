@@ -12,19 +12,19 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One connection that is made again when it is lost: at once, then after pauses of 10 ms growing to 250 ms.
+ * A probe's connection, which reopens after a loss: at once, then after pauses of 10 ms growing to 250 ms.
  *
- * <p>Belongs to the watcher's thread; what Lettuce tells is carried over to it.
+ * <p>Belongs to the watcher's thread, and passes Lettuce's events to that thread.
  */
 final class ProbeConnection<C extends StatefulConnection<String, String>> {
-    /* Not Lettuce's own reconnect: it repeats commands, its pauses are longer than a failover, and it says nothing about
-     * why it fails. A sentinel cuts the connections of the node that it promotes, at that very moment, so the first
-     * attempt follows without a pause. */
+    /* Lettuce's own reconnect is not used: it repeats commands, its pauses are longer than a failover, and it says nothing about why
+     * it fails. A sentinel cuts the connections of the node that it promotes, at that very moment, so the first attempt follows
+     * without a pause. */
 
     private static final long FIRST_PAUSE = Duration.ofMillis(10).toNanos();
     private static final long LAST_PAUSE = Duration.ofMillis(250).toNanos();
 
-    /** Hears of the connection's fate, on the watcher's thread. */
+    /** Receives the connection's changes of state, on the watcher's thread. */
     interface Events<C> {
         void up(C connection);
 
@@ -76,7 +76,7 @@ final class ProbeConnection<C extends StatefulConnection<String, String>> {
         return retryAt;
     }
 
-    /** The other side proved to be well: the next loss is answered at once again. */
+    /** Notes that the server has answered, so that the next loss is followed by an attempt at once. */
     void healthy() {
         pause = 0;
     }
@@ -139,7 +139,7 @@ final class ProbeConnection<C extends StatefulConnection<String, String>> {
         events.down(why);
     }
 
-    /** Nobody waits for a close: on a half-open socket it may take its time. */
+    /** Does not wait for the close, which may take long on a half-open socket. */
     private static void discard(StatefulConnection<?, ?> connection) {
         CompletableFuture<Void> unused = connection.closeAsync();
     }

@@ -5,7 +5,7 @@ import java.util.concurrent.Executor;
 import java.util.function.LongSupplier;
 
 /**
- * What every probe needs in order to speak to its server.
+ * What the probes and shards of one watcher share: its clients, its thread, its clock, and what it has learnt.
  *
  * @param client connects to data nodes
  * @param sentinelClient connects to sentinels
@@ -21,7 +21,7 @@ record ProbeContext(
         HistoryGraph histories,
         NodeAliases names) {
 
-    /** The address under which a node is known that servers name so. */
+    /** The main address, after translation, of a node that servers announce as {@code told}. */
     NodeAddress reached(NodeAddress told) {
         return names.known(deployment.addressTranslation().apply(told));
     }

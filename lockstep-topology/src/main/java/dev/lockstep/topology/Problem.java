@@ -108,7 +108,7 @@ record Problem(Kind kind, String text, boolean lasting) {
         return new Problem(Kind.UNREACHABLE, "it answers " + firstWords(reply), false);
     }
 
-    /** What stands there instead of the data node that was expected; null if it is one, or does not say what it is. */
+    /** The problem of a server whose mode is not the expected one; null if the mode fits, or is not reported. */
     static @Nullable Problem ofMode(@Nullable String mode, boolean cluster) {
         String text = null;
         if ("sentinel".equals(mode)) {
@@ -122,7 +122,7 @@ record Problem(Kind kind, String text, boolean lasting) {
         return text == null ? null : new Problem(Kind.WRONG_SERVER, text, true);
     }
 
-    /** It was asked and has not answered. */
+    /** The problem of a server that has not answered in time. */
     static Problem silence(ConnectionStyle style) {
         // A server without TLS takes the handshake for an unfinished command and waits for the rest of it
         String hint = style.tls() ? "; if that port has no TLS, " + style.otherwise() : "";

@@ -20,10 +20,10 @@ public record RedisCli(String toNode, String nodeOptions, String toSentinel, Str
 
     private static final String CALL = "redis-cli -h ";
 
-    /** Between the resets of two sentinels: so long the first may take to find the others again. */
+    /** The pause between the resets of two sentinels: the first may need that long to find the others again. */
     private static final int RESET_SECONDS = 30;
 
-    /** Those for a deployment, with its users and TLS. */
+    /** The lines for a deployment, with its users and TLS. */
     public static RedisCli of(Deployment deployment) {
         boolean secret = deployment.sentinelLogin().hasPassword();
         return new RedisCli(
@@ -53,14 +53,14 @@ public record RedisCli(String toNode, String nodeOptions, String toSentinel, Str
         }
     }
 
-    /** Gives the deployment's user a right at one data node. As that user itself it would hardly be allowed. */
+    /** Gives the deployment's user a right at one data node. The line omits --user, since that user is hardly allowed to. */
     static String grant(Deployment deployment, NodeAddress node, String right) {
         String user = deployment.username() == null ? "default" : deployment.username();
         return CALL + quoted(node.host()) + " -p " + node.port() + options(null, deployment.tls()) + " ACL SETUSER "
                 + quoted(user) + " " + quoted(right);
     }
 
-    /** One word of a shell. */
+    /** Quotes a word for a shell, if it needs quotes. */
     public static String quoted(String word) {
         return word.matches("[\\w@%+=:,./-]+") ? word : "'" + word.replace("'", "'\\''") + "'";
     }
@@ -75,7 +75,7 @@ public record RedisCli(String toNode, String nodeOptions, String toSentinel, Str
         return toSentinel + quoted(sentinel.host()) + " -p " + sentinel.port() + sentinelOptions + " " + command;
     }
 
-    /** What {@code redis-cli --cluster} does: such as {@code fix} with the address of a node. */
+    /** A {@code redis-cli --cluster} command, such as {@code fix} with the address of a node. */
     public String cluster(String order) {
         return "redis-cli --cluster " + order + nodeOptions;
     }
@@ -85,7 +85,7 @@ public record RedisCli(String toNode, String nodeOptions, String toSentinel, Str
         return at(from, "ACL LIST") + " | cut -d ' ' -f 2- | xargs -L 1 " + at(to, "ACL SETUSER");
     }
 
-    /** Has a data node log in at its primary with a password that stands among the settings of another one. */
+    /** Has a data node log in at its primary with a password from another node's settings. */
     String copyPassword(NodeAddress from, String setting, NodeAddress to) {
         return copySetting(from, setting, to, "masterauth");
     }

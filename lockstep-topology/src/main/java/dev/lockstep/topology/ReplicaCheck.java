@@ -2,10 +2,10 @@ package dev.lockstep.topology;
 
 import org.jspecify.annotations.Nullable;
 
-/** Whether a replica is a copy that may take over: a pure function of what it and its primary say of themselves. */
+/** Decides whether a replica may take over: a pure function of its own INFO and its primary's. */
 final class ReplicaCheck {
 
-    /** Further behind than this, it would take longer to catch up than writes should wait. */
+    /** A replica that is more bytes behind would need longer to catch up than writes should wait. */
     static final long FAR_BEHIND = 16L << 20;
 
     private ReplicaCheck() {}
@@ -36,8 +36,8 @@ final class ReplicaCheck {
     }
 
     /**
-     * Whether this primary is the one that a replica follows. The replica calls it as it was told to, perhaps by a host name
-     * that means nothing here, so the primary's own word on who is attached to it counts as well.
+     * Whether the replica follows this primary. The replica may name it by a host name that this process does not know, so the primary's
+     * list of attached replicas counts as well.
      */
     static boolean isOf(NodeAddress primary, ReplicationInfo leads, NodeAddress replica, ReplicationInfo copy) {
         return copy.primary() == null || copy.primary().equals(primary) || leads.lists(replica);

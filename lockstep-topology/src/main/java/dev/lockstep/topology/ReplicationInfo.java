@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * What one data node answered to {@code INFO replication}: its role, its history, how far it has come in it.
  *
- * <p>The only command that tells history and offset together, and so the only one that Lockstep believes. Immutable.
+ * <p>Lockstep relies on this command alone, since no other reports history and offset together. Immutable.
  *
  * @param role what the node says it is
  * @param position its history and offset. On a primary {@code master_repl_offset}; on a replica
@@ -124,7 +124,7 @@ public record ReplicationInfo(
         return replicas.stream().anyMatch(attached -> attached.online && attached.address.equals(replica));
     }
 
-    /** Null for what nobody can connect to: tools that receive the stream announce port 0. */
+    /** Null for an entry without a usable address: tools that receive the stream announce port 0. */
     private static @Nullable AttachedReplica attached(String line) {
         String host = "";
         int port = 0;

@@ -15,8 +15,9 @@ import org.slf4j.LoggerFactory;
 
 /** A file whose first line is a secret, as people write it and as containers mount it. No message has the secret in it. */
 public final class SecretFile {
-    /* Who may write the file decides to whom the password is sent next, so that is refused. Who may read it is often not
-     * for its user to say: Kubernetes mounts secrets as 0644, and as 0440 for the group of a pod that is not root. */
+    /* A user who may write the file decides which password is sent next, so a file that others may write is refused. A file that
+     * others may read is accepted, since the application often has no choice: Kubernetes mounts secrets as 0644, and as 0440 for the
+     * group of a pod that is not root. */
 
     private static final Logger LOG = LoggerFactory.getLogger(SecretFile.class);
     private static final int LONGEST = 64 << 10;
@@ -102,7 +103,7 @@ public final class SecretFile {
         return secret;
     }
 
-    /** Whether it may have another secret later. What a shell puts in the place of {@code <(command)} can be read once. */
+    /** Whether it may have another secret later. A shell's {@code <(command)} can be read only once. */
     boolean mayChange() {
         return Files.isRegularFile(file);
     }

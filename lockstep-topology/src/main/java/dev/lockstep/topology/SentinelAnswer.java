@@ -10,9 +10,9 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What one poll of a sentinel told, in addresses that this process can reach.
+ * A sentinel's answer to one poll, in addresses that this process can reach.
  *
- * @param id the sentinel's own id; null if it is too old to tell
+ * @param id the sentinel's own id; null if its release has no SENTINEL MYID
  * @param flags its opinion of the primary
  * @param replicas the replicas that it knows
  * @param barred those of them that it would never promote, as their priority is 0
@@ -28,7 +28,7 @@ record SentinelAnswer(
         Map<String, NodeAddress> others,
         int nowhere) {
 
-    /** The ids of the sentinel itself, if it tells one, and of all others that it knows. */
+    /** The ids of the sentinel itself, if it reports one, and of all others that it knows. */
     Set<String> ids() {
         Set<String> ids = new HashSet<>(others.keySet());
         if (id != null) {
@@ -92,7 +92,7 @@ record SentinelAnswer(
             }
         }
 
-        /** Null for an entry that nobody can connect to. */
+        /** Null for an entry without a usable address. */
         private static @Nullable NodeAddress address(@Nullable String host, @Nullable String port) {
             try {
                 return host == null ? null : new NodeAddress(host, Integer.parseInt(String.valueOf(port)));

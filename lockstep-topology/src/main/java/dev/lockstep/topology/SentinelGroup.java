@@ -21,7 +21,7 @@ final class SentinelGroup {
     private final ProbeContext context;
     private final Map<NodeAddress, SentinelProbe> probes = new LinkedHashMap<>();
     private final Membership membership = new Membership();
-    /** The ids of all sentinels that have vouched for a primary that was one, and of those that they listed. */
+    /** The ids of all sentinels that have named a verified primary, and of the sentinels that they listed. */
     private final Set<String> met = new HashSet<>();
 
     SentinelGroup(ProbeContext context) {
@@ -94,7 +94,7 @@ final class SentinelGroup {
         probes.values().forEach(SentinelProbe::pollNow);
     }
 
-    /** The words of those that answer now, one per sentinel. */
+    /** The primary that each answering sentinel names. */
     List<NamedPrimary> words() {
         Map<String, NamedPrimary> words = new LinkedHashMap<>();
         for (SentinelProbe probe : answering()) {
@@ -120,7 +120,7 @@ final class SentinelGroup {
         return ids.size();
     }
 
-    /** Remembers those that name this primary, which is one at this moment, and whom they list. */
+    /** Remembers the sentinels that name this verified primary, and the sentinels that they list. */
     void meet(NodeAddress primary) {
         for (SentinelAnswer answer : answers()) {
             if (context.names().known(answer.word().primary()).equals(primary)) {
@@ -130,8 +130,8 @@ final class SentinelGroup {
     }
 
     /**
-     * Whether those that answer are another group than the one that vouched for the primaries so far: no sentinel is in
-     * both. One that was cut off from its group has kept its id, and lists the others.
+     * Whether the answering sentinels are a new group, which shares no sentinel with the group that named the primaries so far. A
+     * sentinel that was cut off from its group is not new: it has kept its id, and lists the others.
      */
     boolean areStrangers() {
         Set<String> ids = new HashSet<>();

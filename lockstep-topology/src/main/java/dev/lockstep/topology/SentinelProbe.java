@@ -45,10 +45,9 @@ final class SentinelProbe extends ServerProbe<StatefulRedisPubSubConnection<Stri
             StatefulRedisPubSubConnection<String, String> connection, long now, boolean urgent) {
         String name = Objects.requireNonNull(context.deployment().primaryName());
         StringCodec utf8 = StringCodec.UTF8;
-        // MASTER before GET-MASTER-ADDR-BY-NAME: if a failover ends between the two, a new address goes with an old
-        // epoch,
-        // which is harmless; the reverse would give an old address the authority of a new epoch.
-        // While a failover ends, MASTER alone tells the old address with the new epoch for about a second.
+        // MASTER goes first. If a failover ends before GET-MASTER-ADDR-BY-NAME, a new address gets an old epoch, which
+        // is harmless. The reverse order would give an old address a new epoch. MASTER alone is not enough: while a
+        // failover ends, it reports the old address with the new epoch for about a second.
         CompletableFuture<String> myId = dispatch(connection.async(), new StatusOutput<>(utf8), "SENTINEL", "MYID")
                 .exceptionally(e -> "");
         CompletableFuture<Map<String, String>> master =
@@ -104,7 +103,7 @@ final class SentinelProbe extends ServerProbe<StatefulRedisPubSubConnection<Stri
                 }));
     }
 
-    /** The id by which sentinels know it, or its address if it tells none; null until it has answered once. */
+    /** The id by which sentinels know it, or its address if it reports none; null until it has answered once. */
     @Nullable
     String id() {
         return id;
@@ -138,7 +137,7 @@ final class SentinelProbe extends ServerProbe<StatefulRedisPubSubConnection<Stri
                 context.owner().execute(onNews);
             }
         });
-        // Asked anew after each loss, and polled right after: what was published in between is gone
+        // Each new connection subscribes, and polls right after, since events in between are lost.
         RedisFuture<Void> unused = connection.async().psubscribe("*");
     }
 }

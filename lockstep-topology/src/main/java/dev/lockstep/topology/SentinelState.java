@@ -14,12 +14,12 @@ import org.jspecify.annotations.Nullable;
 /**
  * What one sentinel knows of a primary and its replicas, as far as a switchover depends on it. Immutable.
  *
- * @param id its own id, or its address if it tells none
- * @param announced whom it names as the primary, as servers reach it
+ * @param id its own id, or its address if it reports none
+ * @param announced the primary that it names, at the address by which servers reach it
  * @param primary the same as this process reaches it
  * @param flags its opinion of the primary: only {@code master} if all is well
  * @param others how many other sentinels it knows
- * @param tilt whether it has lost its sense of time and acts on nothing
+ * @param tilt whether it is in TILT mode, in which it takes no action
  * @param noQuorum why it could not get a failover agreed to now; null if it could
  */
 record SentinelState(
@@ -39,7 +39,7 @@ record SentinelState(
      * @param announced where servers reach it
      * @param address where this process reaches it
      * @param flags only {@code slave} if all is well
-     * @param priority as it last told the sentinel; 0: never to be promoted
+     * @param priority as the replica last reported it to the sentinel; 0: never to be promoted
      */
     record Replica(NodeAddress announced, NodeAddress address, Set<String> flags, int priority) {
         boolean isWell() {
@@ -52,7 +52,6 @@ record SentinelState(
         replicas = List.copyOf(replicas);
     }
 
-    /** What a sentinel answers now. */
     static SentinelState ask(
             NodeAddress address, AdminConnection sentinel, String name, UnaryOperator<NodeAddress> translation) {
         Map<String, String> primary = sentinel.askForMap("SENTINEL", "MASTER", name);
@@ -69,7 +68,7 @@ record SentinelState(
                 replicas(sentinel, name, translation));
     }
 
-    /** Whom a sentinel names as the primary now, as servers reach it. */
+    /** The primary that a sentinel names now, at the address by which servers reach it. */
     static CompletableFuture<NodeAddress> named(AdminConnection sentinel, String name) {
         return sentinel.sendForList("SENTINEL", "GET-MASTER-ADDR-BY-NAME", name).thenApply(SentinelState::address);
     }
@@ -109,7 +108,7 @@ record SentinelState(
         try {
             return sentinel.ask(words);
         } catch (RedisCommandExecutionException e) {
-            return otherwise; // an old version, or a user who may not: what it would tell only refines the picture
+            return otherwise; // an old release, or a missing permission; the answer is optional
         }
     }
 }

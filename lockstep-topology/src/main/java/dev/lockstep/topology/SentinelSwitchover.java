@@ -18,19 +18,19 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The switchover of a Sentinel group: all but the moment in which nobody takes writes, which is {@link Handover}. */
+/** The switchover of a Sentinel group, except for the part in which no node takes writes: that is {@link Handover}. */
 final class SentinelSwitchover {
     /* In order:
      *
      *   1. Look, and refuse if anything is not as it should be (SwitchoverDecision).
-     *   2. Make sure of every right that is needed later, that all could follow the new primary (FollowTrial), that
-     *      nobody else is doing this now, and that applications could go on there (SuccessorCheck).
+     *   2. Check that this user has every permission that is needed later, that all nodes could follow the new primary (FollowTrial),
+     *      that no other switchover runs, and that applications could go on there (SuccessorCheck).
      *   3. For a given target: set priorities, and wait until every sentinel has seen them.
      *   4. Handover.
-     *   5. Put the priorities back, and wait until all have noticed.
+     *   5. Put the priorities back, and wait until all servers have noticed.
      *
-     * Whatever ends it, what was changed is put back. If a node turns out afterwards to be unable to follow, a second switchover
-     * goes back, where that loses nothing (SwitchoverReversal). */
+     * However the switchover ends, changed settings are restored. If a node turns out afterwards to be unable to follow, a second
+     * switchover goes back, where that loses nothing (SwitchoverReversal). */
 
     private static final Logger LOG = LoggerFactory.getLogger(SentinelSwitchover.class);
 
@@ -42,7 +42,7 @@ final class SentinelSwitchover {
     /** The leader sees the promotion within a second, the others hear of it within two more; a busy machine takes longer. */
     private static final Duration SETTLED = Duration.ofSeconds(15);
 
-    /** For those who could not follow to get what they missed, and for the sentinels to end one failover before the next. */
+    /** The time for shut-out nodes to catch up, and for the sentinels to end one failover before the next. */
     private static final Duration CALM = Duration.ofSeconds(40);
 
     private static final Duration ALONE = Duration.ofMillis(300);
@@ -51,7 +51,7 @@ final class SentinelSwitchover {
 
     private final SwitchoverRun run;
     private final String name;
-    /** On the way back: the former primary, through which others follow the present one. */
+    /** During a reversal: the former primary, through which other nodes follow the present one. */
     private final @Nullable NodeAddress between;
 
     private final Undo undo;
@@ -98,7 +98,7 @@ final class SentinelSwitchover {
         }
     }
 
-    /** Puts back what was changed, and says what became of it all. */
+    /** Restores what was changed, and returns the exception that reports the outcome. */
     private SwitchoverException undone(RedisException failure) {
         List<String> left = undo.all();
         String what = failure instanceof SwitchoverException
@@ -112,10 +112,7 @@ final class SentinelSwitchover {
                 : new SwitchoverException(false, what + ". All is as it was before");
     }
 
-    /**
-     * Looks again for a while if a sentinel takes somebody for dead who answers, since it may be back since a moment ago, or if
-     * somebody did not answer who lives.
-     */
+    /** Looks again for a while if a sentinel marks an answering replica as down (it may just be back), or a live replica is silent. */
     private GroupState lookUntilNoticed() {
         long until = run.now() + NOTICED.toNanos();
         GroupState group = look();
@@ -157,8 +154,8 @@ final class SentinelSwitchover {
     }
 
     /**
-     * Replicas may follow their primary by a host name while the sentinels tell its IP address. Where the primary does not say
-     * itself that they are attached to it, who answers at that name is asked.
+     * Replicas may follow their primary by a host name while the sentinels report its IP address. If the primary does not list such a
+     * replica, the run id at that host name decides.
      */
     private void callByOneName(NodeAddress primary, Map<NodeAddress, ReplicationInfo> told) {
         ReplicationInfo leads = told.get(primary);
@@ -183,7 +180,7 @@ final class SentinelSwitchover {
         }
     }
 
-    /** Queues what will be needed, and discards it: a right that is missing is told when a command is queued. */
+    /** Queues the commands that will be needed, and discards them: the server reports a missing permission when it queues one. */
     private void checkRights(GroupState group, SwitchoverDecision decision) {
         AdminConnection primary = run.dataNode(group.primary());
         primary.ask("MULTI");
@@ -206,8 +203,8 @@ final class SentinelSwitchover {
     }
 
     /**
-     * That of the present primary is in use only when it is a replica, and its successor takes writes by then: it cannot be found
-     * out by doing it. So the right to see the logins is asked for where it can be granted.
+     * The present primary uses its login only as a replica, when its successor already takes writes. That is too late to find a wrong
+     * login. So the switchover demands the permission to read the logins, where it can be granted.
      */
     private void checkLogins(GroupState group, SwitchoverDecision decision) {
         FollowTrial trial = new FollowTrial(run.connections());
@@ -226,7 +223,7 @@ final class SentinelSwitchover {
         }
     }
 
-    /** Neither holds up a switchover, which may be the way off a full disk. A failover has each sentinel write its file anyway. */
+    /** Neither weakness stops a switchover, which may be the way off a full disk. A failover makes each sentinel write its file anyway. */
     private void tellOfWeaknesses(AdminConnection sentinel) {
         String user = Trials.userWithoutVote(sentinel, run.watcher().deployment());
         if (user != null) {
@@ -240,7 +237,7 @@ final class SentinelSwitchover {
         }
     }
 
-    /** Two at once would let go of each other's writers. Who ends leaves the list a moment later. */
+    /** Two switchovers at once would release each other's writers. One that has ended leaves CLIENT LIST a moment later. */
     private void checkAlone(GroupState group) {
         AdminConnection primary = run.dataNode(group.primary());
         boolean alone = run.await(
@@ -318,7 +315,7 @@ final class SentinelSwitchover {
         }
     }
 
-    /** Waits until all have noticed, but not for ever. */
+    /** Waits a limited time until all sentinels and nodes have noticed the new primary. */
     private void settle(GroupState group, Switchover done) {
         run.tell("Waiting until every sentinel names it, and the others follow it ...");
         Set<NodeAddress> copies = new TreeSet<>(group.connected());
@@ -347,8 +344,8 @@ final class SentinelSwitchover {
     }
 
     /**
-     * Makes the old primary the primary again. Who cannot follow the new one follows the old one meanwhile, which has all that
-     * the new one takes: so they are copies as good as any, and the sentinels see the first failover come to its end.
+     * Makes the old primary the primary again. Meanwhile the nodes that cannot follow the new primary follow the old one, which receives
+     * all its writes. So they are full replicas, and the sentinels see the first failover end.
      */
     private Switchover back(GroupState group, NodeAddress old, Followers followers) {
         NodeAddress leader = group.announced(old);

@@ -3,11 +3,11 @@ package dev.lockstep.topology;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One sentinel and its word, as it was last heard.
+ * One sentinel and its last answer.
  *
  * @param address where this process reaches it
  * @param reachable whether it answered its last poll in time
- * @param problem why its word does not count, for people; null if it does
+ * @param problem why its answer does not count, for people; null if it does
  * @param primary the address that it names, after address translation; null until it has named one
  * @param configEpoch the epoch of that configuration, greater for newer ones; -1 until it has named one
  * @param flags its opinion of the primary such as {@code master,s_down}; empty until it has named one

@@ -27,8 +27,8 @@ public record Shard(
     }
 
     /**
-     * Whether the primary has heard from a replica within the last seconds and has it in step. One that is not reachable then is
-     * well nevertheless, and only announces an address that this process cannot reach; {@link Node#problem} says so.
+     * Whether the primary has heard from a replica within the last seconds, and the replica is in sync. If such a replica is not
+     * reachable, it only announces an address that this process cannot reach; {@link Node#problem} says so.
      */
     public boolean hasInStep(Node replica) {
         return primary != null

@@ -14,14 +14,14 @@ import org.jspecify.annotations.Nullable;
  * decided about the slots. Immutable.
  */
 record ShardRoster(List<Seat> seats) {
-    /* A shard is who owns some slots, and who follows that one; and each primary that owns none, because it may be asked
-     * (ASK) for what is moving to it before it owns anything. It stays the same shard while most of its slots stay among
-     * its members: a replica that was promoted takes the seat of its primary. The old primary stays a member, silent,
-     * until it says whom it follows now.
+    /* A shard is the owner of some slots with its replicas. A primary without slots is a shard too, because it may get ASK
+     * redirections for slots that are moving to it. A shard keeps its identity while most of its slots stay among its members: a
+     * promoted replica takes the seat of its primary. The old primary stays a silent member until it reports which node it follows
+     * now.
      *
-     * A node goes where it says itself that it follows to, hence to another shard by replica migration. One that calls
-     * itself a primary and has lost all that it claims (it returned from the dead and does not know yet) belongs where it
-     * was, or to the shard that has its slots: it is no shard of its own. */
+     * A replica belongs to the shard of the primary that it reports itself, so replica migration moves it. A node that calls itself a
+     * primary and has lost all slots that it claims (it has come back and does not know yet) is no shard of its own. It belongs to its
+     * former shard, or to the shard that has its slots. */
 
     static final ShardRoster NONE = new ShardRoster(List.of());
 
@@ -70,7 +70,7 @@ record ShardRoster(List<Seat> seats) {
                 .orElse(null);
     }
 
-    /** One way from a roster to the next. */
+    /** Computes the next roster from the previous one. */
     private static final class Seating {
 
         private final ShardRoster before;
@@ -126,7 +126,7 @@ record ShardRoster(List<Seat> seats) {
             return new ShardRoster(seats);
         }
 
-        /** Who claims for a shard now; null if the shard is no more. */
+        /** The id of the node that claims the shard's slots now; null if the shard no longer exists. */
         private @Nullable String heir(Seat seat, Set<String> taken) {
             String heir = seat.claimant();
             int most = common(seat.slots(), slots.getOrDefault(heir, List.of()));
@@ -169,7 +169,7 @@ record ShardRoster(List<Seat> seats) {
             return nameOfClaimant.containsValue(name) || before.named(name) != null;
         }
 
-        /** The shard to which a node belongs; null if it cannot be told. */
+        /** The shard to which a node belongs; null if that is unknown. */
         private @Nullable String seatOf(ClusterNode node, int furthest) {
             String own = nameOfClaimant.get(node.id());
             if (own != null) {

@@ -16,10 +16,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The state of one shard under observation: the probes of its members, and who is believed to be primary.
+ * The state of one shard under observation: the probes of its members, and the accepted primary.
  *
- * <p>Who its members are, and who is said to be its primary, it is told; it decides how often they are asked, and whom to
- * believe. Belongs to the watcher's thread and never waits.
+ * <p>The caller supplies the members and the primaries that witnesses name. This class decides how often the members are polled, and
+ * which primary to accept. Belongs to the watcher's thread and never waits.
  */
 final class ShardWatch {
 
@@ -31,7 +31,7 @@ final class ShardWatch {
     /** The same once the primary has been away for a while. */
     private static final long PATIENT = Duration.ofMillis(100).toNanos();
 
-    /** A new JVM needs seconds until it has asked everybody: no outage yet. */
+    /** A new JVM needs seconds until it has polled every server; that is no outage yet. */
     private static final long PATIENCE_AT_START = Duration.ofSeconds(5).toNanos();
 
     private static final long URGENT_FOR = Duration.ofSeconds(30).toNanos();
@@ -52,7 +52,6 @@ final class ShardWatch {
         this.startedAt = context.clock().getAsLong();
     }
 
-    /** Takes who belongs to the shard now. */
     void members(Collection<NodeProbe> probes) {
         members.clear();
         probes.forEach(probe -> members.put(probe.address(), probe));
@@ -62,7 +61,7 @@ final class ShardWatch {
         return members.values();
     }
 
-    /** Sends what is due, judges what is late. Returns when to call again, in nanoseconds of the clock. */
+    /** Runs the members' probes. Returns when to call again, in nanoseconds of the clock. */
     long observe(long now) {
         boolean urgent = urgent();
         long away = now - (belief.primary() == null ? startedAt : belief.verifiedAt());
@@ -82,7 +81,7 @@ final class ShardWatch {
         return probe == null || probe.suspected() || !probe.state().answersAsPrimary();
     }
 
-    /** Decides on what was observed and is told; see {@link Evidence}. Returns whether whom to ask, and how often, changed. */
+    /** Decides on the primary; see {@link Evidence}. Returns whether the nodes to poll, or their interval, have changed. */
     boolean decide(List<NamedPrimary> words, int witnesses, boolean strangers, boolean settled, long now) {
         Map<NodeAddress, NodeState> states = new HashMap<>();
         members.forEach((address, probe) -> states.put(address, probe.state()));
@@ -143,7 +142,7 @@ final class ShardWatch {
         return "has a primary that does not answer, " + belief.primary() + ": " + why + others;
     }
 
-    /** Asks a member at once, and everybody if it is the primary. */
+    /** Polls a member at once, and all members if it is the primary. */
     void suspect(NodeAddress address, String why, long now) {
         LOG.debug("{}: {} is suspected: {}", name, address, why);
         NodeProbe probe = members.get(address);
@@ -155,7 +154,7 @@ final class ShardWatch {
         }
     }
 
-    /** Takes where nodes are reached now, by where they were. */
+    /** Follows the primary to a new address. The map leads from old addresses to new ones. */
     void moved(Map<NodeAddress, NodeAddress> moved) {
         NodeAddress before = belief.primary();
         NodeAddress after = before == null ? null : moved.get(before);
@@ -165,17 +164,17 @@ final class ShardWatch {
         }
     }
 
-    /** Whether everybody had the time to connect once. */
+    /** Whether every probe had the time to connect once. */
     boolean waited(long now) {
         return now - startedAt >= context.connectTimeout();
     }
 
-    /** Whether everybody had the time to connect also from a JVM that has just started. */
+    /** Whether every probe had the time to connect also from a JVM that has just started. */
     boolean waitedLong(long now) {
         return now - startedAt >= PATIENCE_AT_START;
     }
 
-    /** Who was verified last, demoted or not; null before the first. */
+    /** The primary that was verified last, demoted or not; null before the first. */
     @Nullable
     NodeAddress believed() {
         return belief.primary();

@@ -3,8 +3,8 @@ package dev.lockstep.topology;
 import java.util.List;
 
 /**
- * All shards of a deployment under observation, by whoever tells of its shards: {@link OneShard} by sentinels or by its
- * only seed, {@link ClusterShards} by the maps of a Redis Cluster. Belongs to the watcher's thread and never waits.
+ * All shards of a deployment under observation. {@link OneShard} finds its shard by sentinels or seeds, {@link ClusterShards} by the maps
+ * of a Redis Cluster. Belongs to the watcher's thread and never waits.
  */
 sealed interface Shards permits OneShard, ClusterShards {
 
@@ -15,7 +15,7 @@ sealed interface Shards permits OneShard, ClusterShards {
     /** Observes, then decides. Returns when to call again, in nanoseconds of the clock. */
     long duty(long now);
 
-    /** Asks a node at once, and everybody of its shard if it is the primary. */
+    /** Polls a node at once, and all nodes of its shard if it is the primary. */
     void suspect(NodeAddress address, String why, long now);
 
     /** What is known now, in the order in which it is published. */
@@ -24,7 +24,7 @@ sealed interface Shards permits OneShard, ClusterShards {
     /** Whether enough is verified for a first topology. */
     boolean verified(long now);
 
-    /** What stands in the way of that. */
+    /** Why no primary is verified. */
     Diagnosis diagnosis();
 
     List<SentinelView> sentinels();

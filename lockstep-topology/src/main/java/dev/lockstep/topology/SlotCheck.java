@@ -5,13 +5,13 @@ import org.jspecify.annotations.Nullable;
 
 /** Whether a replica of a Redis Cluster would take over just the slots that its primary has: a pure function of what both say. */
 final class SlotCheck {
-    /* A replica claims what it believes to be its primary's, in a new epoch that nobody disputes. What it has not heard to
-     * have come, nobody owns afterwards. What it has not heard to have gone, it takes back, and the new owner deletes the
-     * keys, which were moved there. News of slots travels with the bus's pings, which reach a replica within seconds. */
+    /* A promoted replica claims the slots that it believes its primary to own, in a new epoch that no node disputes. A slot whose
+     * arrival it has missed has no owner afterwards. It takes back a slot whose departure it has missed, and the new owner deletes the
+     * keys that were moved there. Changes of slots travel with the bus's pings, which reach a replica within seconds. */
 
     private SlotCheck() {}
 
-    /** Whether slots are on their way to or from the teller. */
+    /** Whether slots are migrating to or from the reporting node. */
     static boolean isMoving(String clusterNodes) {
         return clusterNodes.lines().filter(line -> line.contains("myself")).anyMatch(line -> line.contains(" ["));
     }

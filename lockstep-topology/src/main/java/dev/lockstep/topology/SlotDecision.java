@@ -12,12 +12,11 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The decision who owns which slot of a Redis Cluster, and who belongs to it: a pure function of what was decided before
- * and of the words of all nodes that answer.
+ * Decides which node owns which slot of a Redis Cluster, and which nodes are members: a pure function of the previous decision and the
+ * replies of all nodes that answer.
  *
- * @param nodes every member by its id, as it is best known: by its own word if it answers, at the address where others
- *     find it
- * @param informed whether more than half of the primaries with slots were heard; if not, nobody is forgotten
+ * @param nodes every member by its id, as it is best known: by its own reply if it answers, at the address where others find it
+ * @param informed whether more than half of the primaries with slots were heard; if not, no node is dropped
  */
 record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean informed) {
     /* A cluster has no place where its map is kept: every node has its own, and they differ while something happens. But
@@ -26,28 +25,27 @@ record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean infor
      *  - a failover takes an epoch that a majority of the primaries grants once, higher than any before; TAKEOVER takes
      *    the next one without asking;
      *  - a slot that moves makes its new owner take a higher epoch too (SETSLOT NODE on the importing side);
-     *  - so a map from before, of a node that was cut off or frozen, has the lower epochs and loses, however many nodes
-     *    still tell it, and a primary that returns from the dead does not get its slots back.
+     *  - so a map from before, of a node that was cut off or frozen, has the lower epochs and loses, however many nodes still report
+     *    it, and a primary that comes back does not get its slots back.
      *
-     * Of each node the statement of the highest epoch counts; among equals its own word over hearsay, because only its own
-     * word tells what it gave away (a slot that left it leaves its epoch as it is), then the one that was asked for
-     * last. Then each slot is given to the claim of the highest epoch.
+     * For each node the statement of the highest epoch counts. Among equals the node's own statement wins, because only that shows
+     * which slots it gave away (giving a slot away does not change its epoch). After that the latest statement wins. Then each slot
+     * goes to the claim of the highest epoch.
      *
-     * What was decided is not taken back when the node that told it falls silent and only older maps are left. A slot stays
-     * with its owner until a claim of a higher epoch comes, or until an informed view does not know the owner any more
-     * (FORGET), or until the owner itself says in no lower epoch that it has handed the slot to another, or to nobody
-     * (DELSLOTS needs no epoch). Then it is believed about that other too: where a slot has gone is known first by the
-     * one that gave it away, who does not know yet in which epoch it was taken, and everybody else may be thinking of
-     * an owner from long before.
+     * A decision stays when the node that reported it falls silent and only older maps are left. A slot stays with its owner until a
+     * claim of a higher epoch comes, until an informed view no longer knows the owner (FORGET), or until the owner itself reports, in
+     * no lower epoch, that the slot has another owner or none (DELSLOTS needs no epoch). In that case the old owner's report about the
+     * new owner counts too. The old owner is the first to know where the slot went, though not yet in which epoch, and all other nodes
+     * may still name a much earlier owner.
      *
-     * Role and primary are another matter than slots: nobody knows earlier than the node itself, so its own word counts
-     * first. And a node whose address now belongs to another cluster has no say: a word counts if its teller was a member
-     * before, or is listed by one whose word counts.
+     * A node knows its role and its primary before any other node does, so for these its own statement counts first. A node whose
+     * address now belongs to another cluster is ignored: a reply counts only if its sender was a member before, or is listed in a
+     * reply that counts.
      *
-     * A node is its id; its address is only where it is reached, and may change: a container that is started again has
-     * another IP address, and may have the same name. But whoever uses this decision knows the node by its address. So it
-     * stays at the address at which it was found, whatever is announced since, until nobody can connect there or another
-     * node answers. Then it is looked for where it is announced, or, if nobody can connect there either, where it answers. */
+     * The id identifies a node. Its address may change: a restarted container has another IP address, and may have the same name. But
+     * the callers know a node by its address. So the node keeps the address at which it was found, whatever is announced later, until
+     * that address takes no connection or another node answers there. Then the node gets its announced address or, if that takes no
+     * connection either, the address at which it answers. */
 
     static final SlotDecision NONE = new SlotDecision(SlotMap.NONE, Map.of(), false);
 
@@ -88,7 +86,7 @@ record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean infor
         });
         boolean informed = informed(claims, nearest);
         SlotMap slots = slots(before.slots, claims, own(words), informed);
-        // One that only lists itself was removed; unless it owns something, and nobody is there to list it
+        // A node that only lists itself was removed, unless it owns slots, or no other node answers.
         Set<String> members = new HashSet<>(listed);
         members.addAll(slots.byOwner().keySet());
         Places places = new Places(words, deaf);
@@ -110,7 +108,7 @@ record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean infor
         return said.stream().max(order).orElseThrow().node();
     }
 
-    /** The words of those that belong to the cluster that was decided about before. */
+    /** The replies of the nodes that belong to the cluster of the previous decision. */
     private static List<ClusterReply> members(SlotDecision before, List<ClusterReply> heard) {
         Set<String> known = new HashSet<>(before.slots.byOwner().keySet());
         if (heard.stream().noneMatch(word -> known.contains(word.said().myself().id()))) {
@@ -135,7 +133,7 @@ record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean infor
         return trusted;
     }
 
-    /** The word of each node that answers; of one that is asked under two addresses the latest. */
+    /** The reply of each node that answers; the latest one if a node is polled at two addresses. */
     private static Map<String, ClusterNodes> own(List<ClusterReply> words) {
         Map<String, ClusterNodes> own = new HashMap<>();
         words.stream()
@@ -165,8 +163,7 @@ record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean infor
             for (SlotRange range : claim.slots()) {
                 for (int slot = range.first(); slot <= range.last(); slot++) {
                     String owner = owners[slot];
-                    // Two nodes of one epoch are a collision, which the one of the lower id resolves by taking a new
-                    // one
+                    // Two claims of one epoch collide. The node with the lower id resolves it with a new epoch.
                     if (owner == null
                             || claim.epoch() > epochs[slot]
                             || (claim.epoch() == epochs[slot] && claim.id().compareTo(owner) < 0)) {
@@ -194,7 +191,7 @@ record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean infor
         return SlotMap.of(owners, epochs);
     }
 
-    /** Where nodes answer, and where nobody does. */
+    /** The addresses at which nodes answer, and those that take no connection. */
     private static final class Places {
         private final Map<NodeAddress, String> answering = new HashMap<>();
         private final Set<NodeAddress> deaf;
@@ -205,7 +202,7 @@ record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean infor
             this.deaf = deaf;
         }
 
-        /** The node where it is reached; what others say fills in for what it does not know of itself. */
+        /** The node with the address at which it is reached. Other nodes' statements supply addresses that its own lacks. */
         ClusterNode locate(ClusterNode node, List<Statement> said, @Nullable ClusterNode before) {
             NodeAddress announced = node.address();
             NodeAddress alias = node.alias();
@@ -222,7 +219,7 @@ record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean infor
             return node.at(best, best == null || best.equals(announced) ? alias : announced);
         }
 
-        /** Whether the node may be there: it answers there, or nobody has yet. */
+        /** Whether the node may be there: it answers there, or no node has answered there yet. */
         private boolean isOpenTo(ClusterNode node, NodeAddress address) {
             String there = answering.get(address);
             return there == null ? !deaf.contains(address) : there.equals(node.id());

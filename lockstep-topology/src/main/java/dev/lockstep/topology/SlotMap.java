@@ -29,7 +29,7 @@ record SlotMap(List<Claim> claims) {
         claims = List.copyOf(claims);
     }
 
-    /** The map of what is given per slot; null where nobody owns it. */
+    /** Builds the map from an owner and an epoch per slot; the owner is null for a slot without one. */
     static SlotMap of(@Nullable String[] owners, long[] epochs) {
         List<Claim> claims = new ArrayList<>();
         int first = 0;

@@ -3,7 +3,7 @@ package dev.lockstep.topology;
 import java.util.BitSet;
 import org.jspecify.annotations.Nullable;
 
-/** Whom one node of a Redis Cluster names as the owner of each slot, and which slots it holds to be on their way. */
+/** The owner of each slot according to one node of a Redis Cluster, and the slots that this node is migrating or importing. */
 public final class SlotTable {
 
     private final @Nullable String[] owners;
@@ -17,7 +17,7 @@ public final class SlotTable {
     /**
      * Reads the answer to {@code CLUSTER NODES}.
      *
-     * @throws IllegalArgumentException if it is none, with what was seen
+     * @throws IllegalArgumentException if the text is no such answer, with what was seen
      */
     public static SlotTable parse(String clusterNodes) {
         BitSet open = new BitSet();
@@ -25,12 +25,12 @@ public final class SlotTable {
         return new SlotTable(ClusterNodes.parse(clusterNodes).owners(), open);
     }
 
-    /** The id of the node that is said to own a slot from 0 to 16383; null if nobody is. */
+    /** The id of the node that is said to own a slot from 0 to 16383; null if the slot has no owner. */
     public @Nullable String owner(int slot) {
         return owners[slot];
     }
 
-    /** The slots that the teller itself is giving away or taking. */
+    /** The slots that the reporting node itself is migrating or importing. */
     public BitSet open() {
         return (BitSet) open.clone();
     }

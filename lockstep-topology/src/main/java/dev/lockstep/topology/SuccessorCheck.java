@@ -20,7 +20,6 @@ final class SuccessorCheck {
     private final List<String> objections = new ArrayList<>();
     private final List<String> lines = new ArrayList<>();
 
-    /** What one node has told. */
     private record NodeSetup(NodeAddress address, InfoText info, Equipment equipment, Map<String, String> settings) {}
 
     SuccessorCheck(SwitchoverRun run) {

@@ -13,10 +13,10 @@ import org.jspecify.annotations.Nullable;
  * @param shard the shard's name such as {@code mymaster}
  * @param from the former primary, which is a replica now
  * @param to the new one
- * @param writeGap for how long nobody took writes: from the moment before they were held back to the moment when the new
- *     primary took them and the old one turned them away. In a Redis Cluster, where the servers do it among themselves, it
- *     is counted from the order to them, and so too long rather than too short
- * @param cut where the new primary's history left the old one: all that was acknowledged before lies there or before
+ * @param writeGap for how long no node took writes: from the moment before they were held back to the moment when the new primary took
+ *     them and the old one turned them away. In a Redis Cluster, where the servers do it among themselves, it is counted from the order
+ *     to them, and so too long rather than too short
+ * @param cut where the new primary's history left the old one: no write that was acknowledged before has a higher offset
  * @param history the new primary's history
  * @param remarks what did not go as planned and does no harm to the data, for people; mostly empty
  */
@@ -43,7 +43,7 @@ public record Switchover(
      * @param watcher of the deployment, open
      * @param target the replica that shall be primary; null: of a Sentinel group or a cluster of one shard the one that its
      *     servers, or its offset, prefer
-     * @param progress told what goes on, in lines for people, on another thread
+     * @param progress receives lines for people about each step, on another thread
      * @throws SwitchoverException if it would not be safe, or failed; it says whether anything changed
      */
     public static Switchover run(TopologyWatcher watcher, @Nullable NodeAddress target, Consumer<String> progress) {

@@ -12,7 +12,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * The decision whether a Sentinel group may be switched over now, and how: a pure function of what was seen of it.
  *
- * @param sentinel who is to be told to do it
+ * @param sentinel the sentinel that gets SENTINEL FAILOVER
  * @param candidates the replicas that a sentinel might choose; each must have everything before one is chosen
  * @param target the one that it shall choose; null if any of them
  * @param priorities the replica-priorities of the candidates; empty without a target
@@ -28,7 +28,7 @@ record SwitchoverDecision(
      * step: whatever a sentinel might choose has to be. A replica that is away might come back, with what it had when it
      * went, between the last look and the choice. */
 
-    /** Who is meant to be the next primary: the target, or any of the candidates. */
+    /** The possible next primaries: the target, or else all candidates. */
     List<NodeAddress> successors() {
         return successors(target, candidates);
     }
@@ -142,7 +142,7 @@ record SwitchoverDecision(
 
     private static SwitchoverException missing(GroupState group, NodeAddress replica) {
         String why = group.silent().getOrDefault(replica, "nothing was heard of it");
-        if (group.isBusy(replica)) { // for longer than anybody is busy
+        if (group.isBusy(replica)) { // for too long to be merely busy
             return SwitchoverException.refused(
                     "replica " + replica + " " + AnnouncedAddress.problem(group.announced(replica), why, false));
         }

@@ -18,13 +18,13 @@ public final class SwitchoverException extends RedisException {
         this.changed = changed;
     }
 
-    /** For the caller's thread, with the caller's stack. */
+    /** A copy with the stack of the caller's thread. */
     SwitchoverException(SwitchoverException elsewhere) {
         super(elsewhere.getMessage(), elsewhere);
         this.changed = elsewhere.changed;
     }
 
-    /** It would not have been safe, so nothing was begun. */
+    /** The exception for a switchover that was not begun, since it would not have been safe. */
     static SwitchoverException refused(String reason) {
         return new SwitchoverException(false, "The switchover was refused: " + reason + ". Nothing was changed");
     }

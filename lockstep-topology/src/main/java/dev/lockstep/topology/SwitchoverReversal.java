@@ -15,14 +15,14 @@ import org.jspecify.annotations.Nullable;
  */
 record SwitchoverReversal(SwitchoverRun run, NodeAddress from, NodeAddress to, Set<NodeAddress> out) {
 
-    /* The new primary takes writes by then, and to go back at once would lose them. But if the old one follows it, the old one
-     * has them too, and a second planned switchover, as careful as the first, brings all back to where they could follow. If the
-     * old one is itself shut out, or would be of no help, all stays as it is: nothing is lost, but copies are missing, so it is
-     * said with the lines that let them follow. */
+    /* The new primary takes writes by then, and going back at once would lose them. But if the old primary follows it, the old one has
+     * these writes too. Then a second planned switchover, as careful as the first, restores the primary that all nodes could follow.
+     * If the old primary is shut out itself, or would not help, nothing is changed. No write is lost then, but replicas are missing,
+     * so the exception has the commands that let them follow. */
 
     private static final int TRIES = 3;
 
-    /** Goes back if it can be done, by a second switchover, and says what became of it all. */
+    /** Goes back by a second switchover if that is possible. Returns the exception that reports the outcome. */
     SwitchoverException take(Supplier<Switchover> second) {
         FollowDecision there = logins(to);
         String why = there.objections().isEmpty()

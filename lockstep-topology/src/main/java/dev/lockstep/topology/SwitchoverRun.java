@@ -14,9 +14,9 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One switchover under way: its connections, its clock, and whether somebody wants it to stop.
+ * One switchover under way: its connections, its clock, and whether the caller has asked it to stop.
  *
- * <p>It runs on a thread of its own, so that an interrupt of the caller cannot cut short what puts things back.
+ * <p>It runs on a thread of its own, so that an interrupt of the caller cannot cut short the restoring of settings.
  */
 final class SwitchoverRun implements AutoCloseable {
 
@@ -61,7 +61,7 @@ final class SwitchoverRun implements AutoCloseable {
         }
     }
 
-    /** The caller goes on when the connections are closed: another run would take them for somebody else's. */
+    /** The caller goes on when the connections are closed: another run would take them for a rival's. */
     private void complete(CompletableFuture<Switchover> result, @Nullable NodeAddress target) {
         try {
             Switchover done;
@@ -99,14 +99,14 @@ final class SwitchoverRun implements AutoCloseable {
         progress.accept(what);
     }
 
-    /** To be called before anything that cannot be called back. */
+    /** Throws if the caller has asked to stop. Call it before each step that cannot be undone. */
     void orStop() {
         if (stopped && !carriedThrough) {
             throw new RedisException("it was stopped");
         }
     }
 
-    /** From now on it goes on though somebody wants it to stop: half of it would be worse than all. */
+    /** Ignores requests to stop from now on: half a reversal would be worse than a whole one. */
     void carryThrough() {
         carriedThrough = true;
     }
@@ -123,7 +123,7 @@ final class SwitchoverRun implements AutoCloseable {
         return connections.sentinel(address);
     }
 
-    /** The sentinels that were spoken to so far. */
+    /** The sentinels that were asked so far. */
     List<NodeAddress> sentinels() {
         return connections.sentinels();
     }
@@ -161,12 +161,12 @@ final class SwitchoverRun implements AutoCloseable {
         return ReplicationInfo.parse(text).translated(this::reached);
     }
 
-    /** Where this process reaches whom servers reach there. */
+    /** The address at which this process reaches the server that announces this address. */
     NodeAddress reached(NodeAddress announced) {
         return watcher.known(watcher.deployment().addressTranslation().apply(announced));
     }
 
-    /** Waits until it holds, looking again and again; false if it does not within the bound. */
+    /** Polls the condition until it holds; false if it does not within the bound. */
     boolean await(Duration bound, BooleanSupplier condition) {
         long until = now() + bound.toNanos();
         while (!condition.getAsBoolean()) {
@@ -182,7 +182,7 @@ final class SwitchoverRun implements AutoCloseable {
         LockSupport.parkNanos(PAUSE);
     }
 
-    /** Tries again and again until it succeeds; null if so, else why it failed last. */
+    /** Repeats the step until it succeeds or the bound has passed. Returns null after a success, else the last failure. */
     @Nullable
     RedisException insist(Duration bound, Runnable step) {
         RedisException[] last = {null};

@@ -5,7 +5,7 @@ import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How the connections of a deployment are encrypted and whom they trust.
+ * How the connections of a deployment are encrypted and which certificates they trust.
  *
  * @param verifyPeer how far a server's certificate is checked: {@code FULL} chain and host name, {@code CA} the chain
  *     only, {@code NONE} nothing

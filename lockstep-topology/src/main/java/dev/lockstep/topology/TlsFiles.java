@@ -24,8 +24,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What is in the files of a {@link Tls}: read at once, and again for a new connection if a file has changed, as certificates
- * are renewed. While the new ones cannot be used, the old ones are.
+ * What is in the files of a {@link Tls}: read at once, and again for a new connection if a file has changed, as certificates are renewed.
+ * While the new files cannot be used, the old content stays.
  *
  * <p>Thread-safe.
  */
@@ -39,7 +39,6 @@ final class TlsFiles {
     private List<Object> state;
     private Content content;
 
-    /** What the files said. */
     private record Content(
             @Nullable List<X509Certificate> trusted,
             @Nullable KeyManagerFactory own) {}
@@ -52,7 +51,7 @@ final class TlsFiles {
         this.content = read();
     }
 
-    /** Says whom to trust and which certificate to show. */
+    /** Sets the trusted certificates and the client's own. */
     void use(SslContextBuilder ssl) {
         Content now = now();
         if (now.trusted != null) {
@@ -66,7 +65,7 @@ final class TlsFiles {
     private synchronized Content now() {
         List<Object> seen = state();
         if (!seen.equals(state)) {
-            state = seen; // whatever comes of it: a file that is no good is told of once
+            state = seen; // even if reading fails, so that a bad file is logged once
             try {
                 content = read();
             } catch (IllegalArgumentException e) {
@@ -76,7 +75,7 @@ final class TlsFiles {
         return content;
     }
 
-    /** What differs when a file is written again, or another one is put in its place. */
+    /** The files' times and sizes, which change when a file is rewritten or replaced. */
     private List<Object> state() {
         List<Object> state = new ArrayList<>();
         for (Path file : new Path[] {tls.caFile(), tls.certFile(), tls.keyFile()}) {
@@ -173,7 +172,7 @@ final class TlsFiles {
         return factory;
     }
 
-    /** A server only says that the handshake failed when they do not, so it is tried here. */
+    /** Tests whether the key matches the certificate. After a mismatch a server only says that the handshake failed. */
     private static boolean belongTogether(PrivateKey key, PublicKey certified) throws GeneralSecurityException {
         String algorithm = switch (key.getAlgorithm()) {
             case "RSA" -> "SHA256withRSA";

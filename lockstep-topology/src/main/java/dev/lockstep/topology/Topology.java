@@ -11,7 +11,7 @@ import org.jspecify.annotations.Nullable;
 /** A deployment as one list of shards, at one moment. Immutable; compares by value. */
 public final class Topology {
 
-    /** Where a range of slots begins and ends, and whose it is. */
+    /** Where a range of slots begins and ends, and the shard that owns it. */
     private record Owned(int first, int last, Shard shard) {}
 
     private final long version;

@@ -17,7 +17,7 @@ public final class TopologyException extends RedisException {
         SENTINEL_AUTHENTICATION,
         /** The sentinels do not know the name of the primary. */
         UNKNOWN_NAME,
-        /** A sentinel, a data node, a cluster or something else stands where another of them was expected. */
+        /** A sentinel, a data node, a cluster or something else answers where another kind was expected. */
         WRONG_SERVER,
         /** One side speaks TLS and the other does not, or a certificate is not trusted. */
         TLS,

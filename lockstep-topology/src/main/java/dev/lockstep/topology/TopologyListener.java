@@ -1,12 +1,11 @@
 package dev.lockstep.topology;
 
-/** Whoever wants to know when the structure of a deployment changes. */
+/** Receives the changes of a deployment's structure. */
 @FunctionalInterface
 public interface TopologyListener {
 
     /**
-     * The structure changed: a primary, a replica, its reachability, its link or its history. Offsets that merely grow
-     * are not told.
+     * The structure changed: a primary, a replica, its reachability, its link or its history. Offsets that merely grow are not reported.
      *
      * <p>Calls come in order, one at a time, from the one thread that also observes the deployment: an implementation
      * must not block. What it throws is logged and otherwise ignored.

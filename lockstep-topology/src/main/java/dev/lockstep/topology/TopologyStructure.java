@@ -4,7 +4,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** What of a topology is structure: everything but how far offsets have come. Compares by value. */
+/** A topology without its offsets. Compares by value. */
 record TopologyStructure(List<Ownership> shards, List<Part> parts) {
 
     /** What one shard owns. */
@@ -20,7 +20,7 @@ record TopologyStructure(List<Ownership> shards, List<Part> parts) {
             boolean promotable,
             @Nullable Replication replication) {}
 
-    /** What a node told of itself that only changes when something happens to it. */
+    /** The fields of a node's INFO replication that do not change with every write. */
     private record Replication(
             Role role,
             String history,

@@ -22,8 +22,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The loop that keeps a {@link Topology} true: it asks sentinels and data nodes, decides who owns
- * what and who is primary, and publishes.
+ * The loop that keeps a {@link Topology} up to date: it polls sentinels and data nodes, decides on the slots' owners and the primaries,
+ * and publishes the result.
  *
  * <p>Thread-safe. One daemon thread owns all state; it waits only for its own queue, never for a server, so that no
  * frozen server holds up what is learnt from the others.
@@ -157,16 +157,16 @@ public final class TopologyWatcher implements AutoCloseable {
     }
 
     /**
-     * As {@link #current}, also before a primary was ever verified: then it has everybody who has been asked so far, all of
-     * them among the replicas.
+     * As {@link #current}, also before a primary was ever verified: then it has every node that was asked so far, all of them among the
+     * replicas.
      */
     public Topology seen() {
         return current.version() == 0 ? unverified : current;
     }
 
     /**
-     * Opens a connection to a data node, for what a topology does not tell. It has no {@code sync()}; the caller closes it, or
-     * the end of this watcher does.
+     * Opens a connection to a data node, for facts that a topology lacks. It has no {@code sync()}; the caller closes it, or the end of
+     * this watcher does.
      */
     public CompletionStage<StatefulRedisConnection<String, String>> connect(NodeAddress node) {
         return client.connectAsync(StringCodec.UTF8, deployment.dataNode(node));
@@ -182,12 +182,12 @@ public final class TopologyWatcher implements AutoCloseable {
         return histories;
     }
 
-    /** Every known sentinel and its word, ordered by address; empty without sentinels. */
+    /** Every known sentinel and its last answer, ordered by address; empty without sentinels. */
     public List<SentinelView> sentinels() {
         return sentinels;
     }
 
-    /** The address under which a node is known that others name so: by its IP address, or by a host name that it announces. */
+    /** The address that the topology uses for a node, given its IP address or a host name that it announces. */
     public NodeAddress known(NodeAddress named) {
         return names.known(named);
     }
@@ -214,8 +214,8 @@ public final class TopologyWatcher implements AutoCloseable {
     }
 
     /**
-     * Takes what somebody else saw of a node, as the node told it. News are not believed but make the node be probed
-     * at once. Cheap, from any thread.
+     * Takes a node's INFO that the caller has read. If it differs from the topology, the watcher probes the node at once, and does not
+     * rely on this INFO. Cheap, from any thread.
      */
     public void learn(NodeAddress node, ReplicationInfo seen) {
         Node known = find(node);
@@ -239,12 +239,12 @@ public final class TopologyWatcher implements AutoCloseable {
         return deployment;
     }
 
-    /** What makes connections to data nodes; ends with this watcher. */
+    /** The client for data nodes; it ends with this watcher. */
     RedisClient client() {
         return client;
     }
 
-    /** What makes connections to sentinels; ends with this watcher. */
+    /** The client for sentinels; it ends with this watcher. */
     RedisClient sentinelClient() {
         return sentinelClient;
     }
@@ -289,7 +289,7 @@ public final class TopologyWatcher implements AutoCloseable {
         }
     }
 
-    /** Has the suspects probed. Returns when to call again: in between, whoever is suspected anew waits for its turn. */
+    /** Has the suspects probed. Returns when to call again; a node that is suspected before then waits for that round. */
     private long ask(long now) {
         if (suspects.isEmpty()) {
             return Long.MAX_VALUE;

@@ -12,8 +12,8 @@ import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Finds out by trying what the settings of a server do not tell: who may log in, and who may vote. Changes nothing, but a server
- * notes a refused login in its {@code ACL LOG}. Not thread-safe.
+ * Finds out by trying what a server's settings do not show: which logins work, and which sentinels may vote. Changes nothing, but a
+ * server notes a refused login in its {@code ACL LOG}. Not thread-safe.
  *
  * <p>Each method throws a {@link RedisException} if a server does not answer.
  */
@@ -43,7 +43,7 @@ public final class Trials implements AutoCloseable {
         public enum Kind {
             USERS,
             SETTING,
-            /** No command is safe: the line tells the operator what to do. */
+            /** No command is safe: the line is an instruction for the operator. */
             BY_HAND
         }
     }

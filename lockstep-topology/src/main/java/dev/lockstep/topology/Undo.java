@@ -7,7 +7,7 @@ import java.util.ArrayList;
 import java.util.Deque;
 import java.util.List;
 
-/** What a switchover has to put back, the latest first. */
+/** The changes that a switchover has to undo, the latest first. */
 final class Undo {
 
     private static final Duration PATIENCE = Duration.ofSeconds(3);
@@ -30,7 +30,7 @@ final class Undo {
         steps.push(new Step(byHand, action));
     }
 
-    /** What was remembered last need not be put back any more. */
+    /** Drops the latest step, which no longer needs to be undone. */
     void forgetLast() {
         steps.pop();
     }

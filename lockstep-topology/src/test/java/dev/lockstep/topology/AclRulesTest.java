@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** Who may ask for a copy, by what Redis 6.2 tells of its users. */
+/** Which users may run PSYNC, according to the ACL LIST of Redis 6.2. */
 class AclRulesTest {
 
     private static final List<String> USERS = List.of(

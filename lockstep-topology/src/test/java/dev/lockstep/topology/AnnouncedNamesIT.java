@@ -213,7 +213,7 @@ class AnnouncedNamesIT {
         }
     }
 
-    /** As in every compose file; the sentinels tell the IP address. */
+    /** As in every compose file; the sentinels report the IP address. */
     @Test
     void a_replica_that_follows_by_name_can_take_over() {
         try (Watched watched = new Watched(LocalRedis.sentinel().replicas(1))) {

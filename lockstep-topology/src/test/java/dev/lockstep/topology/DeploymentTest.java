@@ -172,7 +172,7 @@ class DeploymentTest {
                         .getPassword())
                 .containsExactly("too".toCharArray());
 
-        Files.writeString(data, ""); // as it is while somebody writes it
+        Files.writeString(data, ""); // as it is while it is being written
         assertThat(credentials(uri).getPassword()).containsExactly("changed".toCharArray());
 
         assertThatThrownBy(() -> parse("redis://:pw@h?passwordFile=" + sentinel))

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.Test;
 
-/** What is advised when a sentinel names an address at which nobody answers. */
+/** What is advised when a sentinel names an address at which no server answers. */
 class DiagnosisTest {
     private static final NodeAddress SENTINEL = new NodeAddress("10.77.0.1", 26379);
     private static final NodeAddress LOOPBACK = new NodeAddress("127.0.0.1", 6379);

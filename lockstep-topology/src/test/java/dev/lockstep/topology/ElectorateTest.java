@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** How sentinels count themselves, and what is said of those that nobody can bring back. */
+/** How sentinels count themselves, and the advice about those that cannot be brought back. */
 class ElectorateTest {
 
     private static SentinelView sentinel(int port, boolean reachable, int others) {

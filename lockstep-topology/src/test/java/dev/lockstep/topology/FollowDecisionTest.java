@@ -14,7 +14,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
-/** Who could not follow the next primary, and whether the lines that are given mend it. */
+/** Which nodes could not follow the next primary, and whether the given commands fix that. */
 class FollowDecisionTest {
 
     private static final NodeAddress A = new NodeAddress("a", 1);

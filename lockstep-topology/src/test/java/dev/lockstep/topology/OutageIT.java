@@ -17,7 +17,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 import org.slf4j.LoggerFactory;
 
-/** What the log tells of a primary that is away. */
+/** What the log says about a primary that is away. */
 class OutageIT {
 
     /** Keeps the lines of one shard; other tests write to the same logger. */
@@ -65,7 +65,7 @@ class OutageIT {
         }
     }
 
-    /** An application may have started all the same: nobody else would tell what is wrong. */
+    /** An application may have started all the same: only the log can say what is wrong. */
     @Test
     void a_primary_that_was_never_found_is_told_of_with_the_reason() {
         try (LocalDeployment servers =

@@ -6,7 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** What is told of a shard without a primary, as seconds go by. */
+/** What is logged about a shard without a primary, as seconds go by. */
 class OutageTest {
 
     private static final long SECOND = 1_000_000_000;

@@ -161,7 +161,7 @@ class PrimaryDecisionSequenceTest {
             }
         }
 
-        /** The primary restarts in place from its file, with nobody promoted meanwhile. */
+        /** The primary restarts in place from its file, with no replica promoted meanwhile. */
         private void renameHistory() {
             Server server = nodes.get(primary);
             if (server.answers && random.nextInt(4) == 0) {

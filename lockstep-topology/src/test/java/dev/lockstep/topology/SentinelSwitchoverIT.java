@@ -132,7 +132,7 @@ class SentinelSwitchoverIT {
         assertThat(priority(replicas.get(0))).isEqualTo("1");
         assertThat(priority(target)).isEqualTo("70");
 
-        // and back again, to a node that was not told any priority
+        // and back again, to a node that was not given any priority
         assertThat(switchTo(primary).to()).isEqualTo(at(primary));
         assertThat(servers.dataNodes())
                 .extracting(SentinelSwitchoverIT::priority)

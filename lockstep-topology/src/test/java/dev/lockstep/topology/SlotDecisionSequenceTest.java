@@ -231,7 +231,7 @@ class SlotDecisionSequenceTest {
             }
         }
 
-        /** The importing primary takes a new epoch; the old owner is told as well. */
+        /** The importing primary takes a new epoch; the old owner gets the command as well. */
         private void move(int part, Server to) {
             Server from = servers.get(owners[part]);
             boolean last = IntStream.range(0, PARTS)

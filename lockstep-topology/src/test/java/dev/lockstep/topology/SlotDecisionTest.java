@@ -114,7 +114,7 @@ class SlotDecisionTest {
         assertThat(shards()).containsOnly(Map.entry("a", "a1"), Map.entry("b", "b"));
         assertThat(members("a")).containsExactlyInAnyOrder("a", "a1");
 
-        // the others know it too, the one that told it first falls silent
+        // the others know it too, the one that reported it first falls silent
         hear(word("b 2 100-199", "a 1", "a1 3 0-99", "b1 2 >b"));
         assertThat(shards()).containsEntry("a", "a1");
     }

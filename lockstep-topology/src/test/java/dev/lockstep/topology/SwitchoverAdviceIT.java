@@ -17,7 +17,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
-/** What is amiss in many a Sentinel group and shows only when it is switched over: said before, with what mends it. */
+/** Common faults of a Sentinel group that show only in a switchover. They are reported beforehand, with their fixes. */
 @Tag("long")
 class SwitchoverAdviceIT {
 
@@ -54,7 +54,7 @@ class SwitchoverAdviceIT {
                 "redis-cli -h 127.0.0.1 -p " + primary.port() + " ACL LIST | ",
                 "redis-cli -h 127.0.0.1 -p " + replicas.get(0).port() + " ACL SETUSER\n"
             };
-            // Until the sentinels have connected anew, that is the reason
+            // Until the sentinels have reconnected, that is the reason
             until("it says so", () -> List.of(words).stream().allMatch(refusal(uri)::contains));
 
             replicas.forEach(replica -> replica.command("CONFIG", "SET", "requirepass", SECRET));

@@ -40,7 +40,7 @@ class SwitchoverReversalIT {
         return servers.uri().replace("://:", "://app:");
     }
 
-    /** While the sentinels are being told, the target forgets this user. */
+    /** While the sentinels get the order, the target forgets this user. */
     private static SwitchoverException failure(String uri, LocalServer target) {
         SwitchoverException failure = catchThrowableOfType(
                 SwitchoverException.class,

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Which files of certificates and keys can be used, and what is told of the others. */
+/** Which files of certificates and keys can be used, and the messages about the others. */
 class TlsFilesTest {
 
     private static Path dir;

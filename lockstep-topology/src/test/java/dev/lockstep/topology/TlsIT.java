@@ -30,7 +30,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 
-/** TLS to a real server, and what is told when one side does not play along. Skipped if the server has no TLS. */
+/** TLS to a real server, and the messages when one side does not match. Skipped if the server has no TLS. */
 @Execution(ExecutionMode.SAME_THREAD)
 @Tag("long")
 class TlsIT {

@@ -19,7 +19,7 @@ import java.util.function.Predicate;
 import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
-/** Real servers, a watcher of them, and all that it has told; checks on close what always holds. */
+/** Real servers, a watcher of them, and all that it has published; checks on close what always holds. */
 final class Watched implements AutoCloseable {
 
     static final String CLIENT_NAME = "watched";
@@ -46,7 +46,7 @@ final class Watched implements AutoCloseable {
             throw e;
         }
         told.add(watcher.current());
-        AtomicLong heard = new AtomicLong(); // not the version in told: what is current may be about to be told
+        AtomicLong heard = new AtomicLong(); // not the version in told: what is current may be about to be sent
         watcher.addListener((before, after) -> {
             try {
                 assertThat(after.version()).isEqualTo(before.version() + 1);
@@ -149,7 +149,7 @@ final class Watched implements AutoCloseable {
 
     /** The primaries in the order in which they were published, without repetitions. */
     List<NodeAddress> primaries() {
-        // the present topology is readable a moment before the listeners are told
+        // the present topology is readable a moment before the listeners are called
         long version = watcher.current().version();
         until("the listener hears it", () -> told.get(told.size() - 1).version() >= version);
         List<NodeAddress> primaries = new ArrayList<>();

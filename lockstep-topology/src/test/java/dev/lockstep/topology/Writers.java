@@ -19,7 +19,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Supplier;
 
-/** Plain clients that write to whoever is the primary, and remember what was acknowledged; {@link #close} checks it. */
+/** Plain clients that write to the present primary, and remember what was acknowledged; {@link #close} checks it. */
 final class Writers implements AutoCloseable {
 
     private static final int THREADS = 4;

@@ -101,7 +101,7 @@ public final class AdminConnection {
                                 .thenCompose(paused -> retried(command, tries + 1)));
     }
 
-    /** Sends a command whose reply is one text. Commands that are sent one after another arrive so while no connection is lost. */
+    /** Sends a command whose reply is one text. Commands that are sent one after another arrive in that order while no connection is lost. */
     public CompletableFuture<String> send(String... words) {
         return send(new TextOutput(), words);
     }
@@ -203,7 +203,7 @@ public final class AdminConnection {
         }
     }
 
-    /** What went wrong with a command, in words for people; an error reply stays one by its type. */
+    /** Describes a command's failure for people. An error reply keeps its type, {@link RedisCommandExecutionException}. */
     public RedisException explained(Throwable failure, String... words) {
         String reply = errorReply(failure);
         if (reply != null) {
@@ -223,7 +223,7 @@ public final class AdminConnection {
         return reply == null ? null : String.valueOf(reply.getMessage());
     }
 
-    /** Without its arguments, which say nothing to a reader, or too much. */
+    /** The command's name without its arguments, which would not help a reader, or would show secrets. */
     private static String name(String... words) {
         return CONTAINERS.contains(words[0]) ? words[0] + " " + words[1] : words[0];
     }
@@ -233,7 +233,6 @@ public final class AdminConnection {
         return server;
     }
 
-    /** Gives the connection up, if there is one. */
     public CompletableFuture<Void> close() {
         CompletableFuture<StatefulRedisConnection<String, String>> old = opening;
         opening = null;

@@ -1,4 +1,4 @@
-/** Small functions that several modules of Lockstep share. They are no API, and any release may change them. */
+/** Small classes that several modules of Lockstep share. They are no API, and any release may change them. */
 @NullMarked
 package dev.lockstep.topology.internal;
 
