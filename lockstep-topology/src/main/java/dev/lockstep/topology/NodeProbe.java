@@ -154,9 +154,7 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
         askedAt = polledAt();
         succeeded();
         suspected = suspected && polledAt() - suspectedAt < 0;
-        if (suspected) {
-            pollNow();
-        }
+        pollNowOnlyIf(suspected);
         if (before != null && before.role() != seen.role() && mapAskedAt != polledAt()) {
             mapNow = true;
             pollNow();

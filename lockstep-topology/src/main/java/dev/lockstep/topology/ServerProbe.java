@@ -120,6 +120,11 @@ abstract class ServerProbe<C extends StatefulConnection<String, String>, A> impl
         pollNow = true;
     }
 
+    /** As {@link #pollNow()} if true. If false, withdraws an earlier request, which the latest poll has served. */
+    void pollNowOnlyIf(boolean needed) {
+        pollNow = needed;
+    }
+
     /** When the latest poll was sent. */
     long polledAt() {
         return polledAt;
