@@ -1,6 +1,7 @@
 package dev.lockstep.doctor;
 
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.Causes;
 import io.lettuce.core.resource.NettyCustomizer;
 import io.netty.channel.Channel;
 import io.netty.handler.ssl.SslHandler;
@@ -19,10 +20,9 @@ import org.jspecify.annotations.Nullable;
 /** Notes in every TLS handshake until when the certificate of the server is valid. */
 final class CertificateWatch implements NettyCustomizer {
 
-    /** When a certificate is valid. */
     private record Validity(Instant from, Instant until) {
 
-        /** Of one that the handshake failed for: when it ended is not told. */
+        /** Stands for an expired certificate that failed the handshake, whose dates are unknown. */
         static final Validity ENDED = new Validity(Instant.EPOCH, Instant.EPOCH);
 
         CertificateLife at(Instant now) {
@@ -32,7 +32,7 @@ final class CertificateWatch implements NettyCustomizer {
 
     private final Map<NodeAddress, Validity> seen = new ConcurrentHashMap<>();
 
-    /** By the addresses at which servers were called. */
+    /** The certificates by the address at which each server was contacted. */
     Map<NodeAddress, CertificateLife> seen(Instant now) {
         Map<NodeAddress, CertificateLife> lives = new TreeMap<>();
         seen.forEach((server, validity) -> lives.put(server, validity.at(now)));
@@ -67,11 +67,6 @@ final class CertificateWatch implements NettyCustomizer {
     }
 
     private static @Nullable Validity refused(Throwable failure) {
-        for (Throwable at = failure; at != null; at = at.getCause()) {
-            if (at instanceof CertificateExpiredException) {
-                return Validity.ENDED;
-            }
-        }
-        return null;
+        return Causes.find(failure, CertificateExpiredException.class) == null ? null : Validity.ENDED;
     }
 }

@@ -4,16 +4,16 @@ import java.util.List;
 import java.util.function.Predicate;
 
 /**
- * A fault of released servers that loses data, or keeps replicas or sentinels from their work, as the notes of the release say
- * that mended it.
+ * A fault of released servers that loses data, or keeps replicas or sentinels from their work, according to the notes of the release that
+ * fixed it.
  *
- * @param mended the first release of its line without it; other lines have rows of their own
- * @param severity a note if it takes a rare accident, too
- * @param shows in which data nodes that run such a release; no data node if {@code sentinels}
- * @param sentinels whether it is one of sentinels
+ * @param fixedIn the first release of its line without the bug; other lines have rows of their own
+ * @param severity a note if the bug also needs a rare accident
+ * @param shows selects the affected data nodes among those with such a release; none if {@code sentinels}
+ * @param sentinels whether the bug affects sentinels
  * @param what happens, in one sentence
  */
-record KnownBug(Release mended, Severity severity, Predicate<Server> shows, boolean sentinels, String what) {
+record KnownBug(Release fixedIn, Severity severity, Predicate<Server> shows, boolean sentinels, String what) {
 
     private static final String TRUNCATED =
             "If it dies while it writes a transaction to its file, writes after the restart may be lost in the next one";
@@ -74,16 +74,16 @@ record KnownBug(Release mended, Severity severity, Predicate<Server> shows, bool
                     false,
                     "A replica may take itself to be in step though its full copy was broken off"));
 
-    private static KnownBug redis(String mended, Predicate<Server> shows, String what) {
-        return new KnownBug(Release.parse("Redis", mended), Severity.WARN, shows, false, what);
+    private static KnownBug redis(String fixedIn, Predicate<Server> shows, String what) {
+        return new KnownBug(Release.parse("Redis", fixedIn), Severity.WARN, shows, false, what);
     }
 
-    private static KnownBug rare(String mended, Predicate<Server> shows, String what) {
-        return new KnownBug(Release.parse("Valkey", mended), Severity.NOTE, shows, false, what);
+    private static KnownBug rare(String fixedIn, Predicate<Server> shows, String what) {
+        return new KnownBug(Release.parse("Valkey", fixedIn), Severity.NOTE, shows, false, what);
     }
 
-    private static KnownBug ofSentinels(String product, String mended, String what) {
-        return new KnownBug(Release.parse(product, mended), Severity.WARN, server -> false, true, what);
+    private static KnownBug ofSentinels(String product, String fixedIn, String what) {
+        return new KnownBug(Release.parse(product, fixedIn), Severity.WARN, server -> false, true, what);
     }
 
     private static Predicate<Server> set(String name) {
@@ -99,8 +99,8 @@ record KnownBug(Release mended, Severity severity, Predicate<Server> shows, bool
     }
 
     boolean isIn(Release release) {
-        return release.product().equals(mended.product())
-                && release.line() == mended.line()
-                && release.patch() < mended.patch();
+        return release.product().equals(fixedIn.product())
+                && release.line() == fixedIn.line()
+                && release.patch() < fixedIn.patch();
     }
 }

@@ -36,8 +36,8 @@ enum Rights {
         return Objects.requireNonNullElse(deployment.username(), "default");
     }
 
-    /** The same cure, with lines that another user can run unless the doctor's own is known to do. */
-    static String forAdmin(Facts facts, String cure) {
+    /** The same cure, with lines that another user can run unless the doctor's own user is known to have the permission. */
+    static String forAdmin(ObservedFacts facts, String cure) {
         Deployment deployment = facts.deployment();
         boolean needed = facts.servers().anyMatch(server -> server.rights() == LOOKS)
                 || (deployment.username() != null && facts.servers().allMatch(server -> server.rights() == UNKNOWN));

@@ -9,35 +9,35 @@ import java.util.Set;
 import java.util.stream.Stream;
 
 /**
- * One thing that is looked at: a pure function of what the servers told.
+ * One check of the doctor: a pure function of the servers' answers.
  *
  * @param code names it in findings; stays the same over releases
- * @param passing whether what it finds is so at present and may pass by itself, so that only what lasts is told. {@code status}
- *     shows such findings by their {@code seen} alone, which therefore names the server
- * @param settles whether it is only worth knowing where a server of the shard has just been started: that one may be on its way
- * @param needs what servers must have answered; those that did not are left out. With no needs, everybody is there
+ * @param passing whether its findings may pass by themselves, so that only lasting ones are reported. {@code status} shows such findings
+ *     by their {@code seen} alone, which therefore names the server
+ * @param settles whether its findings are only notes while a server of the shard has just started, and may still be catching up
+ * @param needs the questions that a server must have answered to be checked. With no needs, every server is checked
  */
-record Rule(String code, boolean passing, boolean settles, Set<Ask> needs, Look look) {
+record Rule(String code, boolean passing, boolean settles, Set<Question> needs, Look look) {
 
     private static final Set<String> OF_A_FAILING_COPY = Set.of("replica-down", "replica-behind");
 
     /** Compares the facts with what is safe, and notes what is not. */
     @FunctionalInterface
     interface Look {
-        void at(Facts facts, Notes notes);
+        void at(ObservedFacts facts, Notes notes);
     }
 
-    /** About how a deployment is set up. */
-    static Rule of(String code, Set<Ask> needs, Look look) {
+    /** A rule about how a deployment is set up. */
+    static Rule of(String code, Set<Question> needs, Look look) {
         return new Rule(code, false, false, needs, look);
     }
 
-    /** About what is wrong at present. */
-    static Rule now(String code, Set<Ask> needs, Look look) {
+    /** A rule about what is wrong at present. */
+    static Rule now(String code, Set<Question> needs, Look look) {
         return new Rule(code, true, false, needs, look);
     }
 
-    /** The same, about what is so for some seconds after a start. */
+    /** The same rule, for a state that is normal for some seconds after a start. */
     Rule settling() {
         return new Rule(code, passing, true, needs, look);
     }
@@ -56,29 +56,29 @@ record Rule(String code, boolean passing, boolean settles, Set<Ask> needs, Look 
                 .toList();
     }
 
-    /** Those about what is wrong at present. */
+    /** The rules about what is wrong at present. */
     static List<Rule> present() {
         return all().stream().filter(Rule::passing).toList();
     }
 
     /** All that these rules need to know. */
-    static Set<Ask> needs(List<Rule> rules) {
-        Set<Ask> needs = EnumSet.noneOf(Ask.class);
+    static Set<Question> needs(List<Rule> rules) {
+        Set<Question> needs = EnumSet.noneOf(Question.class);
         rules.forEach(rule -> needs.addAll(rule.needs));
         return needs;
     }
 
     /** What rules find, the worst first. */
-    static List<Finding> findings(List<Rule> rules, Facts facts) {
+    static List<Finding> findings(List<Rule> rules, ObservedFacts facts) {
         return ordered(rules.stream().flatMap(rule -> rule.findings(facts).stream()));
     }
 
     /**
-     * The same without what passes by itself, such as an answer that comes late. The findings about a replica count as one:
-     * a replica whose full copy fails again and again is silent at one moment, and without a link at the next.
+     * As {@code findings}, without what passes by itself, such as an answer that comes late. The findings about a replica count as one: a
+     * replica whose full copy fails again and again is silent at one moment, and without a link at the next.
      */
-    static List<Finding> lasting(List<Rule> rules, Facts facts, Facts before) {
-        Facts since = facts.since(before);
+    static List<Finding> lasting(List<Rule> rules, ObservedFacts facts, ObservedFacts before) {
+        ObservedFacts since = facts.since(before);
         List<Finding> earlier = findings(present(), before);
         return ordered(rules.stream()
                 .flatMap(rule -> rule.findings(since).stream()
@@ -98,7 +98,7 @@ record Rule(String code, boolean passing, boolean settles, Set<Ask> needs, Look 
                 .toList();
     }
 
-    private List<Finding> findings(Facts facts) {
+    private List<Finding> findings(ObservedFacts facts) {
         List<Finding> findings = new ArrayList<>();
         look.at(facts.answering(needs), new Notes(code, findings));
         if (settles) {
@@ -107,14 +107,14 @@ record Rule(String code, boolean passing, boolean settles, Set<Ask> needs, Look 
         return findings;
     }
 
-    private static boolean isOnItsWay(Finding finding, Facts facts) {
+    private static boolean isOnItsWay(Finding finding, ObservedFacts facts) {
         return facts.shards().stream()
                 .filter(shard -> shard.name().equals(finding.shard()))
-                .flatMap(Copies::all)
+                .flatMap(ShardServers::all)
                 .anyMatch(Server::isNew);
     }
 
-    /** Takes down what one rule finds. */
+    /** Collects the findings of one rule. */
     record Notes(String code, List<Finding> findings) {
 
         void note(Place where, String seen, String matters, String cure) {

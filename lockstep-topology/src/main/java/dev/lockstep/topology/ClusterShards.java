@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.KeySlot;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -15,10 +16,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The shards of a Redis Cluster, as the maps of its nodes tell them.
+ * The shards of a Redis Cluster, according to the slot maps of its nodes.
  *
- * <p>Each duty reads the maps that came in (who owns what, who belongs to which shard, whom to probe), then lets every shard
- * observe and decide who is its primary. The map is the witness of that decision, as sentinels are elsewhere.
+ * <p>Each {@link #duty} first reads the new maps: slot owners, shard members, and nodes to probe. Then each shard polls its members and
+ * decides on its primary. The map is the witness of that decision, as sentinels are elsewhere.
  */
 final class ClusterShards implements Shards {
 
@@ -29,7 +30,7 @@ final class ClusterShards implements Shards {
 
     private static final long URGENT_MAP = Duration.ofMillis(200).toNanos();
 
-    private final Peers peers;
+    private final ProbeContext context;
     private final DataNodes nodes;
     private final Map<String, ShardWatch> watches = new LinkedHashMap<>();
     private final Set<NodeAddress> candidates = new HashSet<>();
@@ -41,12 +42,12 @@ final class ClusterShards implements Shards {
     private SlotDecision decision = SlotDecision.NONE;
     private ShardRoster roster = ShardRoster.NONE;
 
-    /** What a decision depends on: the maps by where they were asked for, and where no connection can be made. */
+    /** The input of a decision: the maps by the address that answered, and the addresses that take no connection. */
     private record Heard(Map<NodeAddress, ClusterNodes> maps, Set<NodeAddress> deaf) {}
 
-    ClusterShards(Peers peers) {
-        this.peers = peers;
-        this.nodes = new DataNodes(peers);
+    ClusterShards(ProbeContext context) {
+        this.context = context;
+        this.nodes = new DataNodes(context);
     }
 
     @Override
@@ -64,13 +65,13 @@ final class ClusterShards implements Shards {
         return turned ? now : due;
     }
 
-    /** Decides anew who owns what if a map says something else than before, or comes from somebody else. */
+    /** Decides the slots' owners again if a map has changed, or other nodes answer. */
     private void read(long now) {
-        List<ClusterWord> words = new ArrayList<>();
+        List<ClusterReply> words = new ArrayList<>();
         Map<NodeAddress, ClusterNodes> maps = new HashMap<>();
         Set<NodeAddress> deaf = new HashSet<>();
         for (NodeProbe probe : nodes.all()) {
-            ClusterWord word = probe.word();
+            ClusterReply word = probe.word();
             if (word != null) {
                 words.add(word);
                 maps.put(word.asked(), word.said());
@@ -87,7 +88,7 @@ final class ClusterShards implements Shards {
         SlotDecision before = decision;
         decision = SlotDecision.of(before, words, deaf);
         if (!decision.equals(before)) {
-            peers.names().are(aliases(words));
+            context.names().are(aliases(words));
             moved(before);
             roster = ShardRoster.of(roster, decision);
             if (!decision.slots().equals(before.slots())) {
@@ -96,14 +97,14 @@ final class ClusterShards implements Shards {
         }
     }
 
-    /** Every other address under which somebody knows a node; its own word counts more than that of others. */
-    private Map<NodeAddress, NodeAddress> aliases(List<ClusterWord> words) {
+    /** The other addresses under which each node is known. A node's own report outranks those of others. */
+    private Map<NodeAddress, NodeAddress> aliases(List<ClusterReply> words) {
         Map<NodeAddress, NodeAddress> aliases = new HashMap<>();
-        for (ClusterWord word : words) {
+        for (ClusterReply word : words) {
             word.said().nodes().stream().filter(node -> !node.own()).forEach(node -> alias(node, aliases));
         }
         decision.nodes().values().forEach(node -> alias(node, aliases));
-        for (ClusterWord word : words) {
+        for (ClusterReply word : words) {
             ClusterNode own = word.said().myself();
             alias(own.at(word.asked(), null), aliases);
             alias(own, aliases);
@@ -123,7 +124,7 @@ final class ClusterShards implements Shards {
         }
     }
 
-    /** A primary that is reached elsewhere now is the same node, and no failover has to be waited for. */
+    /** A primary with a new address is the same node, so its shard does not wait for a failover. */
     private void moved(SlotDecision before) {
         Map<NodeAddress, NodeAddress> moved = new HashMap<>();
         before.nodes().forEach((id, node) -> {
@@ -140,7 +141,7 @@ final class ClusterShards implements Shards {
         for (ClusterNode node : decision.nodes().values()) {
             if (node.address() != null) {
                 listed.add(node.address());
-                // A name that leads nowhere, or to another node: the IP address is tried beside it
+                // The host name is unreachable, or leads to another node, so the IP address is probed too.
                 if (node.alias() != null && node.alias().isNumeric() && isMissed(node)) {
                     listed.add(node.alias());
                 }
@@ -148,7 +149,7 @@ final class ClusterShards implements Shards {
         }
         boolean anybody = listed.stream().anyMatch(address -> answers(nodes.get(address)));
         if (!anybody) {
-            listed.addAll(peers.deployment().seeds());
+            listed.addAll(context.deployment().seeds());
         }
         for (ShardWatch watch : watches.values()) {
             if (watch.believed() != null) {
@@ -160,7 +161,7 @@ final class ClusterShards implements Shards {
         nodes.follow(listed, decision.informed(), now);
     }
 
-    /** Whether nobody can connect where a node is looked for, or somebody else answers. */
+    /** Whether the node's address takes no connection, or another node answers there. */
     private boolean isMissed(ClusterNode node) {
         NodeProbe probe = nodes.get(node.address());
         ClusterNodes map = probe == null ? null : probe.map();
@@ -188,7 +189,7 @@ final class ClusterShards implements Shards {
     }
 
     private ShardWatch watch(ShardRoster.Seat seat) {
-        return watches.computeIfAbsent(seat.name(), name -> new ShardWatch(name, peers, this::diagnosis));
+        return watches.computeIfAbsent(seat.name(), name -> new ShardWatch(name, context, this::diagnosis));
     }
 
     /** The probe of a member; null if there is none, or another node answers at its address. */
@@ -204,7 +205,7 @@ final class ClusterShards implements Shards {
     }
 
     private long observe(long now) {
-        long heartbeat = peers.deployment().heartbeat().toNanos();
+        long heartbeat = context.deployment().heartbeat().toNanos();
         long due = Long.MAX_VALUE;
         Set<NodeProbe> asked = new HashSet<>();
         if (watches.values().stream().anyMatch(ShardWatch::urgent)) {
@@ -236,16 +237,16 @@ final class ClusterShards implements Shards {
         return witnesses;
     }
 
-    /** The map names the one that claims the slots, if it is known where that is. */
-    private List<PrimaryWord> words(ShardRoster.Seat seat) {
+    /** The node that claims the shard's slots in the map, if its address is known. */
+    private List<NamedPrimary> words(ShardRoster.Seat seat) {
         ClusterNode claimant = decision.nodes().get(seat.claimant());
         NodeAddress address = claimant == null ? null : claimant.address();
-        return address == null ? List.of() : List.of(new PrimaryWord(address, seat.epoch()));
+        return address == null ? List.of() : List.of(new NamedPrimary(address, seat.epoch()));
     }
 
     @Override
     public void suspect(NodeAddress address, String why, long now) {
-        NodeAddress known = nodes.get(address) == null ? peers.names().known(address) : address;
+        NodeAddress known = nodes.get(address) == null ? context.names().known(address) : address;
         NodeProbe probe = nodes.get(known);
         if (probe == null) {
             LOG.debug("{} is not known yet and is asked: {}", address, why);
@@ -268,7 +269,7 @@ final class ClusterShards implements Shards {
                     Shard shard = watch(seat).shard(seat.slots());
                     ClusterNode claimant = decision.nodes().get(seat.claimant());
                     int first = seat.slots().isEmpty()
-                            ? SlotMap.SLOTS
+                            ? KeySlot.COUNT
                             : seat.slots().get(0).first();
                     return new Placed(shard, first, claimant == null ? "" : String.valueOf(claimant.address()));
                 })
@@ -279,7 +280,7 @@ final class ClusterShards implements Shards {
 
     @Override
     public boolean verified(long now) {
-        boolean waited = now - mappedAt >= peers.connectTimeout();
+        boolean waited = now - mappedAt >= context.connectTimeout();
         boolean some = false;
         boolean all = !decision.slots().claims().isEmpty() && nodes.allTried();
         for (ShardRoster.Seat seat : roster.seats()) {
@@ -292,7 +293,7 @@ final class ClusterShards implements Shards {
 
     @Override
     public Diagnosis diagnosis() {
-        return new Diagnosis(peers.deployment(), List.of(), List.copyOf(nodes.all()));
+        return new Diagnosis(context.deployment(), List.of(), List.copyOf(nodes.all()));
     }
 
     @Override

@@ -33,7 +33,7 @@ record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, List<Node
         if (sentinels.stream().allMatch(sentinel -> isLasting(sentinel.problem()))) {
             return true;
         }
-        // A primary that merely does not answer may be replaced soon; one that refuses us will not change its mind
+        // A primary that only does not answer may be replaced soon. One that refuses this process will go on refusing.
         return named().stream().anyMatch(node -> {
             Problem problem = node.problem();
             return isLasting(problem) && problem != null && problem.kind() != Kind.UNREACHABLE;
@@ -49,7 +49,7 @@ record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, List<Node
     }
 
     private static boolean saysReplica(NodeProbe node) {
-        return node.sight().answersAsReplica();
+        return node.state().answersAsReplica();
     }
 
     /** The data nodes that a sentinel names as the primary. */
@@ -67,7 +67,8 @@ record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, List<Node
     TopologyException exception() {
         List<Finding> findings = new ArrayList<>();
         for (SentinelProbe sentinel : sentinels) {
-            Problem problem = sentinel.tried() ? sentinel.problem() : Problem.silence(Approach.toSentinel(deployment));
+            Problem problem =
+                    sentinel.tried() ? sentinel.problem() : Problem.silence(ConnectionStyle.toSentinel(deployment));
             if (problem != null) {
                 findings.add(new Finding("sentinel " + sentinel.address(), problem));
             }
@@ -75,7 +76,7 @@ record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, List<Node
         long answering = sentinels.stream().filter(SentinelProbe::reachable).count();
         boolean heard = answering > 0;
         if (heard || sentinels.isEmpty()) {
-            // What some sentinel could not tell is beside the point now
+            // The data nodes' problems matter more than the sentinels' now, so they come first.
             List<Finding> ofSentinels = List.copyOf(findings);
             findings.clear();
             if (heard && answering < deployment.minimumSentinels()) {
@@ -102,7 +103,7 @@ record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, List<Node
 
     private Finding finding(NodeProbe node) {
         String server = sentinels.isEmpty() ? "server " + node.address() : "primary " + node.address();
-        Problem problem = node.tried() ? node.problem() : Problem.silence(Approach.toDataNode(deployment));
+        Problem problem = node.tried() ? node.problem() : Problem.silence(ConnectionStyle.toDataNode(deployment));
         ReplicationInfo info = node.info();
         if (problem != null) {
             return new Finding(server, problem);
@@ -145,7 +146,7 @@ record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, List<Node
         };
     }
 
-    /** Nobody has typed the address that a sentinel names: if it leads nowhere, the cause may be there. */
+    /** The user did not type the address that a sentinel names. If it is unreachable, that address may be the cause. */
     private String elsewhere() {
         for (NodeProbe primary : named()) {
             Problem problem = primary.problem();

@@ -12,40 +12,36 @@ import org.jspecify.annotations.Nullable;
  * Everything that was observed of one shard, as input of a {@link PrimaryDecision}.
  *
  * @param nodes its data nodes by address
- * @param words what the witnesses say that answer now: the sentinels, or the one map of a Redis Cluster. A single server's
- *     URI counts as a word of epoch 0
+ * @param words the primaries that the answering witnesses name: the sentinels, or the one map of a Redis Cluster. A single server's URI
+ *     names it in epoch 0
  * @param witnesses how many witnesses there are, answering or not; one for a map, which has weighed its nodes already
- * @param strangers whether none of the witnesses that answer, nor anybody whom they list, has vouched for a primary before:
- *     another group of sentinels than until now
- * @param settled whether everybody worth waiting for at start has answered or failed
+ * @param strangers whether the sentinels are a new group: none that answers, and none that they list, has named a verified primary before
+ * @param settled whether every server worth waiting for at start has answered or failed
  * @param histories how the histories seen so far descend from each other
  */
 record Evidence(
-        Map<NodeAddress, NodeSight> nodes,
-        List<PrimaryWord> words,
+        Map<NodeAddress, NodeState> nodes,
+        List<NamedPrimary> words,
         int witnesses,
         boolean strangers,
         boolean settled,
         HistoryGraph histories) {
 
     @Nullable
-    NodeSight node(@Nullable NodeAddress address) {
+    NodeState node(@Nullable NodeAddress address) {
         return address == null ? null : nodes.get(address);
     }
 
     boolean answersAsPrimary(NodeAddress address) {
-        NodeSight node = nodes.get(address);
+        NodeState node = nodes.get(address);
         return node != null && node.answersAsPrimary();
     }
 
-    /**
-     * The primary that a replica follows: the one that it names, or, if it does so by a host name that means nothing here, the
-     * one that says that it is attached.
-     */
+    /** The primary that a replica names or, if that host name is unknown here, the primary that lists the replica. */
     @Nullable
-    NodeSight followedBy(NodeSight replica) {
+    NodeState followedBy(NodeState replica) {
         ReplicationInfo copy = replica.info();
-        NodeSight named = copy == null ? null : node(copy.primary());
+        NodeState named = copy == null ? null : node(copy.primary());
         if (named != null || copy == null) {
             return named;
         }
@@ -57,33 +53,33 @@ record Evidence(
                 .orElse(null);
     }
 
-    Collection<NodeSight> all() {
+    Collection<NodeState> all() {
         return nodes.values();
     }
 
-    /** The word of more than half of all witnesses, in the epoch that so many vouch for; null if they differ. */
+    /** The primary that a majority of all witnesses names, in the highest epoch that a majority has reached; null without one. */
     @Nullable
-    PrimaryWord majority() {
+    NamedPrimary majority() {
         int needed = witnesses / 2 + 1;
         Map<NodeAddress, List<Long>> epochs = new HashMap<>();
-        for (PrimaryWord word : words) {
+        for (NamedPrimary word : words) {
             epochs.computeIfAbsent(word.primary(), a -> new ArrayList<>()).add(word.epoch());
         }
         for (Map.Entry<NodeAddress, List<Long>> named : epochs.entrySet()) {
             List<Long> told = named.getValue();
             if (told.size() >= needed) {
                 told.sort(Comparator.reverseOrder());
-                return new PrimaryWord(named.getKey(), told.get(needed - 1));
+                return new NamedPrimary(named.getKey(), told.get(needed - 1));
             }
         }
         return null;
     }
 
-    /** The word of the highest epoch; among equals the one that more witnesses say. Null without any. */
+    /** The primary named in the highest epoch; among equals the one that more witnesses name. Null if none is named. */
     @Nullable
-    PrimaryWord newest() {
-        PrimaryWord newest = null;
-        for (PrimaryWord word : words) {
+    NamedPrimary newest() {
+        NamedPrimary newest = null;
+        for (NamedPrimary word : words) {
             if (newest == null
                     || word.epoch() > newest.epoch()
                     || (word.epoch() == newest.epoch() && times(word) > times(newest))) {
@@ -93,7 +89,7 @@ record Evidence(
         return newest;
     }
 
-    private long times(PrimaryWord word) {
+    private long times(NamedPrimary word) {
         return words.stream().filter(word::equals).count();
     }
 }

@@ -9,24 +9,17 @@ import java.util.Set;
 import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
-/** The other nodes of a shard after a switchover, and whether they follow the new primary. */
-final class Followers {
+/**
+ * Checks after a switchover whether the other nodes of the shard follow the new primary.
+ *
+ * @param nodes the nodes that were connected in the shard before, without the new primary
+ */
+record Followers(SwitchoverRun run, NodeAddress primary, Collection<NodeAddress> nodes) {
 
-    /** Longer than a replica takes from being told to follow another primary to its link. */
+    /** Longer than a replica takes from REPLICAOF until its link is up. */
     private static final long LONG_SECONDS = 5;
 
-    private final SwitchoverRun run;
-    private final NodeAddress primary;
-    private final Collection<NodeAddress> nodes;
-
-    /** @param nodes those that had their part in the shard before, without the new primary */
-    Followers(SwitchoverRun run, NodeAddress primary, Collection<NodeAddress> nodes) {
-        this.run = run;
-        this.primary = primary;
-        this.nodes = nodes;
-    }
-
-    /** Who does not follow it yet, for people; empty if all do. */
+    /** One sentence for each node that does not follow the primary yet. */
     List<String> missing() {
         ReplicationInfo leads = told(primary);
         List<String> missing = new ArrayList<>();
@@ -36,7 +29,7 @@ final class Followers {
                     && copy != null
                     && copy.role() == Role.REPLICA
                     && copy.linkUp()
-                    && CopyCheck.isOf(primary, leads, node, copy);
+                    && ReplicaCheck.isOf(primary, leads, node, copy);
             if (!follows) {
                 missing.add(node + " does not follow it yet");
             }
@@ -44,10 +37,7 @@ final class Followers {
         return missing;
     }
 
-    /**
-     * Who has tried to follow for a while, and in vain; one that is late, or receives a copy, is none of these. To be called when
-     * they had time enough.
-     */
+    /** The nodes that have long tried to follow, in vain; not those that are late or receive a full copy. Call it after a wait. */
     Set<NodeAddress> shutOut() {
         ReplicationInfo leads = told(primary);
         Set<NodeAddress> out = new TreeSet<>();
@@ -68,7 +58,7 @@ final class Followers {
         return out;
     }
 
-    /** As {@link #shutOut}, once that is clear: where all is slow, a node may have begun to try a moment ago. */
+    /** As {@link #shutOut}, but waits for a clear result: on a slow machine a node may only just have begun to try. */
     Set<NodeAddress> shutOutForGood() {
         Set<NodeAddress> out = new TreeSet<>();
         run.await(Duration.ofSeconds(LONG_SECONDS + 1), () -> {

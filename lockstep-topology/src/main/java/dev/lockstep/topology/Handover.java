@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.AdminConnection;
 import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.RedisException;
 import java.time.Duration;
@@ -13,30 +14,30 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The moment of a switchover under Sentinel in which nobody takes writes: from the old primary's last to the new one's first. */
+/** The part of a Sentinel switchover in which no node takes writes: from the old primary's last write to the new one's first. */
 final class Handover {
     /* SENTINEL FAILOVER alone loses what the old primary acknowledges until it is demoted, 10 to 11 s later. So:
      *
-     *   1. Hold writes back at the old primary, then read its offset: nothing acknowledged lies beyond.
+     *   1. Hold writes back at the old primary, then read its offset: no acknowledged write has a higher one.
      *   2. Wait until every replica that may be chosen has applied that much.
      *   3. Order the failover, and wait until a replica says that it is a primary.
-     *   4. Make the old primary its replica, and only then let go of the writers: they are told READONLY, never executed.
+     *   4. Make the old primary its replica, and only then release the writers: they get READONLY, and nothing is executed.
      *
-     * A primary pings its replicas every 10 s, and that adds to its history though writes are held back. Between 3 and 4 it would
-     * part the two histories: the old primary would need a full copy, and clients would take their last writes for lost. So it does
-     * not ping meanwhile.
+     * A primary pings its replicas every 10 s, and that adds to its history though writes are held back. Between 3 and 4 a ping would
+     * split the two histories: the old primary would need a full copy, and clients would take their last writes for lost. So pings are
+     * suspended meanwhile.
      *
-     * If it ends before 3, writes are let go, and all is as it was. If nobody is promoted in 3, a frozen sentinel or replica
-     * may still carry the order out when it thaws, and the old primary will have taken writes by then. So the order is called
-     * off first (SENTINEL RESET): on the connection on which it went out, so that even a frozen sentinel reads the two
-     * together. A replica that promotes itself after that finds no sentinel that follows it; they make it a replica again.
+     * If the handover ends before 3, writes are released, and nothing has changed. If no replica is promoted in 3, a frozen sentinel
+     * or replica may still carry out the order later, when the old primary has taken writes again. So SENTINEL RESET cancels the order
+     * first. It goes out on the order's connection, so that even a frozen sentinel reads the two together. If a replica promotes
+     * itself after that, no sentinel names it, and the sentinels make it a replica again.
      *
-     * If this process dies, the pause ends by itself, but not before the sentinels have demoted the old primary in case they
-     * were told to. */
+     * If this process dies, the pause ends by itself, but not before the sentinels have demoted the old primary in case they got the
+     * order. */
 
     private static final Logger LOG = LoggerFactory.getLogger(Handover.class);
 
-    /** Longer than what may go before the order, a promotion, and the demotion by sentinels (11.3 s) take together. */
+    /** Longer than the steps before the order, a promotion, and the demotion by sentinels (11.3 s) together. */
     private static final Duration PAUSE = Duration.ofSeconds(20);
 
     private static final Duration CATCH_UP = Duration.ofMillis(800);
@@ -49,19 +50,19 @@ final class Handover {
     private static final Duration DEMOTION = Duration.ofSeconds(3);
 
     private static final String PINGS = "repl-ping-replica-period";
-    /** In seconds. If nobody puts the old value back, replicas still hear the sentinels' messages. */
+    /** In seconds. If the old value is never restored, replicas still hear the sentinels' messages. */
     private static final String HARDLY_EVER = "1000000";
 
     private final SwitchoverRun run;
-    private final GroupSight group;
+    private final GroupState group;
     private final SwitchoverDecision decision;
     private final Undo undo;
-    private final Wire old;
-    private final Wire sentinel;
+    private final AdminConnection old;
+    private final AdminConnection sentinel;
     private final List<String> remarks = new ArrayList<>();
     private @Nullable String pings;
 
-    Handover(SwitchoverRun run, GroupSight group, SwitchoverDecision decision, Undo undo) {
+    Handover(SwitchoverRun run, GroupState group, SwitchoverDecision decision, Undo undo) {
         this.run = run;
         this.group = group;
         this.decision = decision;
@@ -73,7 +74,7 @@ final class Handover {
     /** Returns when the new primary takes writes and the old one turns them away. */
     Switchover run() {
         List<NodeAddress> candidates = decision.candidates();
-        candidates.forEach(run::replication); // connects, and finds out who is slow, before anybody waits for it
+        candidates.forEach(run::replication); // connects, and finds slow replicas, before writes wait
         run.orStop();
         holdPings();
         long pausedAt = run.now();
@@ -101,7 +102,7 @@ final class Handover {
         String before;
         try {
             before = old.askForMap("CONFIG", "GET", PINGS).getOrDefault(PINGS, "10");
-            setPings(before); // whether it is allowed
+            setPings(before); // checks the permission
         } catch (RedisCommandExecutionException e) {
             LOG.info("{} may ping its replicas while it hands over: {}", old, e.getMessage());
             return;
@@ -115,11 +116,11 @@ final class Handover {
         old.ask("CONFIG", "SET", PINGS, seconds);
     }
 
-    /** Returns where the old primary stands when it takes no more writes. */
+    /** Pauses writes at the old primary, and returns its final position. */
     private Position pause() {
         undo.remember("CLIENT UNPAUSE at " + old, () -> old.ask("CLIENT", "UNPAUSE"));
         old.ask("CLIENT", "PAUSE", Long.toString(PAUSE.toMillis()), "WRITE");
-        ReplicationInfo info = run.replication(old.address());
+        ReplicationInfo info = run.replication(group.primary());
         if (info.role() != Role.PRIMARY) {
             throw failed(old + " is no longer a primary; a failover came first");
         }
@@ -142,7 +143,7 @@ final class Handover {
         return "the primary is at " + last.brief() + ", " + String.join(", ", each);
     }
 
-    /** Has the sentinel promote a replica. Returns what that one says of itself as a primary. */
+    /** Has the sentinel promote a replica. Returns that replica with its INFO as a primary. */
     private Map.Entry<NodeAddress, ReplicationInfo> promoted(Position last) {
         NodePoll poll = new NodePoll(run, decision.candidates());
         long orderedAt = run.now();
@@ -192,14 +193,18 @@ final class Handover {
 
     /** A sentinel may see a promotion that this process cannot see. Then it is too late to call it off. */
     private void checkNobodyIsNamed(String why) {
-        Map<Wire, CompletableFuture<NodeAddress>> named = new LinkedHashMap<>();
-        for (Wire each : run.sentinels()) {
-            named.put(each, SentinelSight.named(each, group.name()).thenApply(run::reached));
+        Map<AdminConnection, CompletableFuture<NodeAddress>> named = new LinkedHashMap<>();
+        for (NodeAddress address : run.sentinels()) {
+            AdminConnection each = run.sentinel(address);
+            named.put(each, SentinelState.named(each, group.name()).thenApply(run::reached));
         }
-        run.await(sentinel.patience(), () -> named.values().stream().allMatch(CompletableFuture::isDone));
+        run.await(
+                run.watcher().deployment().connectTimeout(),
+                () -> named.values().stream().allMatch(CompletableFuture::isDone));
         named.forEach((each, answer) -> {
-            NodeAddress primary = answer.isDone() && !answer.isCompletedExceptionally() ? answer.join() : old.address();
-            if (!primary.equals(old.address())) {
+            NodeAddress primary =
+                    answer.isDone() && !answer.isCompletedExceptionally() ? answer.join() : group.primary();
+            if (!primary.equals(group.primary())) {
                 throw unfinished(why + ", but " + each + " names " + primary + " as the primary");
             }
         });
@@ -219,17 +224,17 @@ final class Handover {
         run.await(ORDER_ANSWERED, reset::isDone);
     }
 
-    /** Who has promoted itself meanwhile has taken no write, since no client was sent there: it follows the old one again. */
+    /** Makes a replica that was promoted meanwhile follow the old primary again. It has no writes, since no client was sent there. */
     private void takeBack(NodePoll poll, Position last) {
         if (poll.await(LAST_LOOK, told -> successor(told, last) != null)) {
             NodeAddress stray =
                     Objects.requireNonNull(successor(poll.told(), last)).getKey();
-            NodeAddress leader = group.announced(old.address());
+            NodeAddress leader = group.announced(group.primary());
             run.insist(DEMOTION, () -> follow(run.dataNode(stray), leader));
         }
     }
 
-    private static void follow(Wire node, NodeAddress leader) {
+    private static void follow(AdminConnection node, NodeAddress leader) {
         node.ask("REPLICAOF", leader.host(), Integer.toString(leader.port()));
     }
 
@@ -266,10 +271,10 @@ final class Handover {
             remarks.add("The sentinels chose " + to + " instead of " + decision.target() + "; it had all data as well");
         }
         return new Switchover(
-                group.name(), old.address(), to, gap, cut, info.position().history(), remarks);
+                group.name(), group.primary(), to, gap, cut, info.position().history(), remarks);
     }
 
-    /** So that the old primary is a replica even if it is restarted, as sentinels do it too. */
+    /** Keeps the old primary a replica over a restart. Sentinels do the same. */
     private void rewrite() {
         try {
             old.ask("CONFIG", "REWRITE");

@@ -16,10 +16,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The state of one shard under observation: the probes of its members, and who is believed to be primary.
+ * The state of one shard under observation: the probes of its members, and the accepted primary.
  *
- * <p>Who its members are, and who is said to be its primary, it is told; it decides how often they are asked, and whom to
- * believe. Belongs to the watcher's thread and never waits.
+ * <p>The caller supplies the members and the primaries that witnesses name. This class decides how often the members are polled, and
+ * which primary to accept. Belongs to the watcher's thread and never waits.
  */
 final class ShardWatch {
 
@@ -31,28 +31,27 @@ final class ShardWatch {
     /** The same once the primary has been away for a while. */
     private static final long PATIENT = Duration.ofMillis(100).toNanos();
 
-    /** A new JVM needs seconds until it has asked everybody: no outage yet. */
+    /** A new JVM needs seconds until it has polled every server; that is no outage yet. */
     private static final long PATIENCE_AT_START = Duration.ofSeconds(5).toNanos();
 
     private static final long URGENT_FOR = Duration.ofSeconds(30).toNanos();
 
     private final String name;
-    private final Peers peers;
+    private final ProbeContext context;
     private final Supplier<Diagnosis> diagnosis;
     private final Map<NodeAddress, NodeProbe> members = new LinkedHashMap<>();
     private final long startedAt;
     private final Outage outage = new Outage();
-    private Belief belief = Belief.NONE;
+    private PrimaryBelief belief = PrimaryBelief.NONE;
 
     /** @param diagnosis of the whole deployment */
-    ShardWatch(String name, Peers peers, Supplier<Diagnosis> diagnosis) {
+    ShardWatch(String name, ProbeContext context, Supplier<Diagnosis> diagnosis) {
         this.name = name;
-        this.peers = peers;
+        this.context = context;
         this.diagnosis = diagnosis;
-        this.startedAt = peers.clock().getAsLong();
+        this.startedAt = context.clock().getAsLong();
     }
 
-    /** Takes who belongs to the shard now. */
     void members(Collection<NodeProbe> probes) {
         members.clear();
         probes.forEach(probe -> members.put(probe.address(), probe));
@@ -62,11 +61,11 @@ final class ShardWatch {
         return members.values();
     }
 
-    /** Sends what is due, judges what is late. Returns when to call again, in nanoseconds of the clock. */
+    /** Runs the members' probes. Returns when to call again, in nanoseconds of the clock. */
     long observe(long now) {
         boolean urgent = urgent();
         long away = now - (belief.primary() == null ? startedAt : belief.verifiedAt());
-        long heartbeat = peers.deployment().heartbeat().toNanos();
+        long heartbeat = context.deployment().heartbeat().toNanos();
         long interval = urgent ? Math.min(heartbeat, away < URGENT_FOR ? URGENT : PATIENT) : heartbeat;
         long due = Long.MAX_VALUE;
         for (NodeProbe probe : members.values()) {
@@ -79,15 +78,15 @@ final class ShardWatch {
     boolean urgent() {
         NodeAddress primary = belief.usable();
         NodeProbe probe = primary == null ? null : members.get(primary);
-        return probe == null || probe.suspected() || !probe.sight().answersAsPrimary();
+        return probe == null || probe.suspected() || !probe.state().answersAsPrimary();
     }
 
-    /** Decides on what was observed and is told; see {@link Evidence}. Returns whether whom to ask, and how often, changed. */
-    boolean decide(List<PrimaryWord> words, int witnesses, boolean strangers, boolean settled, long now) {
-        Map<NodeAddress, NodeSight> sights = new HashMap<>();
-        members.forEach((address, probe) -> sights.put(address, probe.sight()));
-        Belief before = belief;
-        Evidence evidence = new Evidence(sights, words, witnesses, strangers, settled, peers.histories());
+    /** Decides on the primary; see {@link Evidence}. Returns whether the nodes to poll, or their interval, have changed. */
+    boolean decide(List<NamedPrimary> words, int witnesses, boolean strangers, boolean settled, long now) {
+        Map<NodeAddress, NodeState> states = new HashMap<>();
+        members.forEach((address, probe) -> states.put(address, probe.state()));
+        PrimaryBelief before = belief;
+        Evidence evidence = new Evidence(states, words, witnesses, strangers, settled, context.histories());
         PrimaryDecision decision = PrimaryDecision.of(before, evidence, now);
         belief = decision.belief();
         tell(before, decision);
@@ -95,8 +94,8 @@ final class ShardWatch {
         return !belief.equals(before) && (decision.why() != null || belief.demoted() != before.demoted());
     }
 
-    private void tell(Belief before, PrimaryDecision decision) {
-        Belief after = decision.belief();
+    private void tell(PrimaryBelief before, PrimaryDecision decision) {
+        PrimaryBelief after = decision.belief();
         if (decision.why() != null && before.primary() == null) {
             LOG.info("Shard {}: the primary is {}", name, after.primary());
         } else if (decision.why() != null) {
@@ -113,12 +112,12 @@ final class ShardWatch {
         }
     }
 
-    private void tellOutage(Belief before, long now) {
+    private void tellOutage(PrimaryBelief before, long now) {
         if (before.primary() == null && belief.primary() == null && now - startedAt < PATIENCE_AT_START) {
             return;
         }
         NodeProbe probe = belief.primary() == null ? null : members.get(belief.primary());
-        boolean answers = !belief.demoted() && probe != null && probe.sight().answersAsPrimary();
+        boolean answers = !belief.demoted() && probe != null && probe.state().answersAsPrimary();
         long lastSeen = before.primary() == null ? startedAt : before.verifiedAt();
         Outage.Line line = outage.look(answers, lastSeen, () -> trouble(probe), now);
         if (line != null && line.warning()) {
@@ -143,7 +142,7 @@ final class ShardWatch {
         return "has a primary that does not answer, " + belief.primary() + ": " + why + others;
     }
 
-    /** Asks a member at once, and everybody if it is the primary. */
+    /** Polls a member at once, and all members if it is the primary. */
     void suspect(NodeAddress address, String why, long now) {
         LOG.debug("{}: {} is suspected: {}", name, address, why);
         NodeProbe probe = members.get(address);
@@ -155,7 +154,7 @@ final class ShardWatch {
         }
     }
 
-    /** Takes where nodes are reached now, by where they were. */
+    /** Follows the primary to a new address. The map leads from old addresses to new ones. */
     void moved(Map<NodeAddress, NodeAddress> moved) {
         NodeAddress before = belief.primary();
         NodeAddress after = before == null ? null : moved.get(before);
@@ -165,17 +164,17 @@ final class ShardWatch {
         }
     }
 
-    /** Whether everybody had the time to connect once. */
+    /** Whether every probe had the time to connect once. */
     boolean waited(long now) {
-        return now - startedAt >= peers.connectTimeout();
+        return now - startedAt >= context.connectTimeout();
     }
 
-    /** Whether everybody had the time to connect also from a JVM that has just started. */
+    /** Whether every probe had the time to connect also from a JVM that has just started. */
     boolean waitedLong(long now) {
         return now - startedAt >= PATIENCE_AT_START;
     }
 
-    /** Who was verified last, demoted or not; null before the first. */
+    /** The primary that was verified last, demoted or not; null before the first. */
     @Nullable
     NodeAddress believed() {
         return belief.primary();
@@ -202,7 +201,7 @@ final class ShardWatch {
     }
 
     private @Nullable Node explained(NodeProbe probe, @Nullable Node node, @Nullable ReplicationInfo leads) {
-        return node == null || !probe.unheard() ? node : AnnouncedAddress.explained(node, leads, peers.deployment());
+        return node == null || !probe.unheard() ? node : AnnouncedAddress.explained(node, leads, context.deployment());
     }
 
     /** The node, or null if it is reachable under another address too, which is among {@code processes}. */

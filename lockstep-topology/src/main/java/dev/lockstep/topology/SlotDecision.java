@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.KeySlot;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashMap;
@@ -11,12 +12,11 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The decision who owns which slot of a Redis Cluster, and who belongs to it: a pure function of what was decided before
- * and of the words of all nodes that answer.
+ * Decides which node owns which slot of a Redis Cluster, and which nodes are members: a pure function of the previous decision and the
+ * replies of all nodes that answer.
  *
- * @param nodes every member by its id, as it is best known: by its own word if it answers, at the address where others
- *     find it
- * @param informed whether more than half of the primaries with slots were heard; if not, nobody is forgotten
+ * @param nodes every member by its id, as it is best known: by its own reply if it answers, at the address where others find it
+ * @param informed whether more than half of the primaries with slots were heard; if not, no node is dropped
  */
 record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean informed) {
     /* A cluster has no place where its map is kept: every node has its own, and they differ while something happens. But
@@ -25,28 +25,27 @@ record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean infor
      *  - a failover takes an epoch that a majority of the primaries grants once, higher than any before; TAKEOVER takes
      *    the next one without asking;
      *  - a slot that moves makes its new owner take a higher epoch too (SETSLOT NODE on the importing side);
-     *  - so a map from before, of a node that was cut off or frozen, has the lower epochs and loses, however many nodes
-     *    still tell it, and a primary that returns from the dead does not get its slots back.
+     *  - so a map from before, of a node that was cut off or frozen, has the lower epochs and loses, however many nodes still report
+     *    it, and a primary that comes back does not get its slots back.
      *
-     * Of each node the statement of the highest epoch counts; among equals its own word over hearsay, because only its own
-     * word tells what it gave away (a slot that left it leaves its epoch as it is), then the one that was asked for
-     * last. Then each slot is given to the claim of the highest epoch.
+     * For each node the statement of the highest epoch counts. Among equals the node's own statement wins, because only that shows
+     * which slots it gave away (giving a slot away does not change its epoch). After that the latest statement wins. Then each slot
+     * goes to the claim of the highest epoch.
      *
-     * What was decided is not taken back when the node that told it falls silent and only older maps are left. A slot stays
-     * with its owner until a claim of a higher epoch comes, or until an informed view does not know the owner any more
-     * (FORGET), or until the owner itself says in no lower epoch that it has handed the slot to another, or to nobody
-     * (DELSLOTS needs no epoch). Then it is believed about that other too: where a slot has gone is known first by the
-     * one that gave it away, who does not know yet in which epoch it was taken, and everybody else may be thinking of
-     * an owner from long before.
+     * A decision stays when the node that reported it falls silent and only older maps are left. A slot stays with its owner until a
+     * claim of a higher epoch comes, until an informed view no longer knows the owner (FORGET), or until the owner itself reports, in
+     * no lower epoch, that the slot has another owner or none (DELSLOTS needs no epoch). In that case the old owner's report about the
+     * new owner counts too. The old owner is the first to know where the slot went, though not yet in which epoch, and all other nodes
+     * may still name a much earlier owner.
      *
-     * Role and primary are another matter than slots: nobody knows earlier than the node itself, so its own word counts
-     * first. And a node whose address now belongs to another cluster has no say: a word counts if its teller was a member
-     * before, or is listed by one whose word counts.
+     * A node knows its role and its primary before any other node does, so for these its own statement counts first. A node whose
+     * address now belongs to another cluster is ignored: a reply counts only if its sender was a member before, or is listed in a
+     * reply that counts.
      *
-     * A node is its id; its address is only where it is reached, and may change: a container that is started again has
-     * another IP address, and may have the same name. But whoever uses this decision knows the node by its address. So it
-     * stays at the address at which it was found, whatever is announced since, until nobody can connect there or another
-     * node answers. Then it is looked for where it is announced, or, if nobody can connect there either, where it answers. */
+     * The id identifies a node. Its address may change: a restarted container has another IP address, and may have the same name. But
+     * the callers know a node by its address. So the node keeps the address at which it was found, whatever is announced later, until
+     * that address takes no connection or another node answers there. Then the node gets its announced address or, if that takes no
+     * connection either, the address at which it answers. */
 
     static final SlotDecision NONE = new SlotDecision(SlotMap.NONE, Map.of(), false);
 
@@ -67,11 +66,11 @@ record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean infor
     }
 
     /** @param deaf addresses to which no connection can be made now */
-    static SlotDecision of(SlotDecision before, List<ClusterWord> heard, Set<NodeAddress> deaf) {
-        List<ClusterWord> words = members(before, heard);
+    static SlotDecision of(SlotDecision before, List<ClusterReply> heard, Set<NodeAddress> deaf) {
+        List<ClusterReply> words = members(before, heard);
         Map<String, List<Statement>> statements = new LinkedHashMap<>();
         Set<String> listed = new HashSet<>();
-        for (ClusterWord word : words) {
+        for (ClusterReply word : words) {
             for (ClusterNode node : word.said().nodes()) {
                 statements.computeIfAbsent(node.id(), id -> new ArrayList<>()).add(new Statement(node, word.askedAt()));
                 if (!node.own() || words.size() == 1) {
@@ -87,7 +86,7 @@ record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean infor
         });
         boolean informed = informed(claims, nearest);
         SlotMap slots = slots(before.slots, claims, own(words), informed);
-        // One that only lists itself was removed; unless it owns something, and nobody is there to list it
+        // A node that only lists itself was removed, unless it owns slots, or no other node answers.
         Set<String> members = new HashSet<>(listed);
         members.addAll(slots.byOwner().keySet());
         Places places = new Places(words, deaf);
@@ -109,8 +108,8 @@ record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean infor
         return said.stream().max(order).orElseThrow().node();
     }
 
-    /** The words of those that belong to the cluster that was decided about before. */
-    private static List<ClusterWord> members(SlotDecision before, List<ClusterWord> heard) {
+    /** The replies of the nodes that belong to the cluster of the previous decision. */
+    private static List<ClusterReply> members(SlotDecision before, List<ClusterReply> heard) {
         Set<String> known = new HashSet<>(before.slots.byOwner().keySet());
         if (heard.stream().noneMatch(word -> known.contains(word.said().myself().id()))) {
             known.addAll(before.nodes.keySet());
@@ -118,11 +117,11 @@ record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean infor
         if (heard.stream().noneMatch(word -> known.contains(word.said().myself().id()))) {
             return heard;
         }
-        List<ClusterWord> trusted = new ArrayList<>();
-        List<ClusterWord> others = new ArrayList<>(heard);
+        List<ClusterReply> trusted = new ArrayList<>();
+        List<ClusterReply> others = new ArrayList<>(heard);
         for (boolean grown = true; grown; ) {
             grown = false;
-            for (ClusterWord word : List.copyOf(others)) {
+            for (ClusterReply word : List.copyOf(others)) {
                 if (known.contains(word.said().myself().id())) {
                     others.remove(word);
                     trusted.add(word);
@@ -134,11 +133,11 @@ record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean infor
         return trusted;
     }
 
-    /** The word of each node that answers; of one that is asked under two addresses the latest. */
-    private static Map<String, ClusterNodes> own(List<ClusterWord> words) {
+    /** The reply of each node that answers; the latest one if a node is polled at two addresses. */
+    private static Map<String, ClusterNodes> own(List<ClusterReply> words) {
         Map<String, ClusterNodes> own = new HashMap<>();
         words.stream()
-                .sorted(Comparator.comparingLong(ClusterWord::askedAt))
+                .sorted(Comparator.comparingLong(ClusterReply::askedAt))
                 .forEach(word -> own.put(word.said().myself().id(), word.said()));
         return own;
     }
@@ -158,14 +157,13 @@ record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean infor
 
     private static SlotMap slots(
             SlotMap before, Map<String, ClusterNode> claims, Map<String, ClusterNodes> words, boolean informed) {
-        @Nullable String[] owners = new @Nullable String[SlotMap.SLOTS];
-        long[] epochs = new long[SlotMap.SLOTS];
+        @Nullable String[] owners = new @Nullable String[KeySlot.COUNT];
+        long[] epochs = new long[KeySlot.COUNT];
         for (ClusterNode claim : claims.values()) {
             for (SlotRange range : claim.slots()) {
                 for (int slot = range.first(); slot <= range.last(); slot++) {
                     String owner = owners[slot];
-                    // Two nodes of one epoch are a collision, which the one of the lower id resolves by taking a new
-                    // one
+                    // Two claims of one epoch collide. The node with the lower id resolves it with a new epoch.
                     if (owner == null
                             || claim.epoch() > epochs[slot]
                             || (claim.epoch() == epochs[slot] && claim.id().compareTo(owner) < 0)) {
@@ -193,18 +191,18 @@ record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean infor
         return SlotMap.of(owners, epochs);
     }
 
-    /** Where nodes answer, and where nobody does. */
+    /** The addresses at which nodes answer, and those that take no connection. */
     private static final class Places {
         private final Map<NodeAddress, String> answering = new HashMap<>();
         private final Set<NodeAddress> deaf;
 
-        Places(List<ClusterWord> words, Set<NodeAddress> deaf) {
+        Places(List<ClusterReply> words, Set<NodeAddress> deaf) {
             words.forEach(
                     word -> answering.put(word.asked(), word.said().myself().id()));
             this.deaf = deaf;
         }
 
-        /** The node where it is reached; what others say fills in for what it does not know of itself. */
+        /** The node with the address at which it is reached. Other nodes' statements supply addresses that its own lacks. */
         ClusterNode locate(ClusterNode node, List<Statement> said, @Nullable ClusterNode before) {
             NodeAddress announced = node.address();
             NodeAddress alias = node.alias();
@@ -221,7 +219,7 @@ record SlotDecision(SlotMap slots, Map<String, ClusterNode> nodes, boolean infor
             return node.at(best, best == null || best.equals(announced) ? alias : announced);
         }
 
-        /** Whether the node may be there: it answers there, or nobody has yet. */
+        /** Whether the node may be there: it answers there, or no node has answered there yet. */
         private boolean isOpenTo(ClusterNode node, NodeAddress address) {
             String there = answering.get(address);
             return there == null ? !deaf.contains(address) : there.equals(node.id());

@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.AdminConnection;
 import dev.lockstep.topology.internal.InfoText;
 import io.lettuce.core.RedisException;
 import java.time.Duration;
@@ -13,24 +14,27 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One switchover under way: its connections, its clock, and whether somebody wants it to stop.
+ * One switchover under way: its connections, its clock, and whether the caller has asked it to stop.
  *
- * <p>It runs on a thread of its own, so that an interrupt of the caller cannot cut short what puts things back.
+ * <p>It runs on a thread of its own, so that an interrupt of the caller cannot cut short the restoring of settings.
  */
 final class SwitchoverRun implements AutoCloseable {
+
+    /** The name of a switchover's connections in {@code CLIENT LIST}. */
+    static final String CLIENT_NAME = "lockstep-switchover";
 
     private static final long PAUSE = Duration.ofMillis(3).toNanos();
 
     private final TopologyWatcher watcher;
     private final Consumer<String> progress;
-    private final Wires wires;
+    private final AdminConnections connections;
     private volatile boolean stopped;
     private boolean carriedThrough;
 
     private SwitchoverRun(TopologyWatcher watcher, Consumer<String> progress) {
         this.watcher = watcher;
         this.progress = progress;
-        this.wires = new Wires(watcher, Wire.NAME);
+        this.connections = new AdminConnections(watcher, CLIENT_NAME);
     }
 
     static Switchover run(TopologyWatcher watcher, @Nullable NodeAddress target, Consumer<String> progress) {
@@ -57,7 +61,7 @@ final class SwitchoverRun implements AutoCloseable {
         }
     }
 
-    /** The caller goes on when the connections are closed: another run would take them for somebody else's. */
+    /** The caller goes on when the connections are closed: another run would take them for a rival's. */
     private void complete(CompletableFuture<Switchover> result, @Nullable NodeAddress target) {
         try {
             Switchover done;
@@ -95,33 +99,33 @@ final class SwitchoverRun implements AutoCloseable {
         progress.accept(what);
     }
 
-    /** To be called before anything that cannot be called back. */
+    /** Throws if the caller has asked to stop. Call it before each step that cannot be undone. */
     void orStop() {
         if (stopped && !carriedThrough) {
             throw new RedisException("it was stopped");
         }
     }
 
-    /** From now on it goes on though somebody wants it to stop: half of it would be worse than all. */
+    /** Ignores requests to stop from now on: half a reversal would be worse than a whole one. */
     void carryThrough() {
         carriedThrough = true;
     }
 
-    Wires wires() {
-        return wires;
+    AdminConnections connections() {
+        return connections;
     }
 
-    Wire dataNode(NodeAddress address) {
-        return wires.dataNode(address);
+    AdminConnection dataNode(NodeAddress address) {
+        return connections.dataNode(address);
     }
 
-    Wire sentinel(NodeAddress address) {
-        return wires.sentinel(address);
+    AdminConnection sentinel(NodeAddress address) {
+        return connections.sentinel(address);
     }
 
-    /** The sentinels that were spoken to so far. */
-    List<Wire> sentinels() {
-        return wires.sentinels();
+    /** The sentinels that were asked so far. */
+    List<NodeAddress> sentinels() {
+        return connections.sentinels();
     }
 
     /** Whether the watcher, too, takes this node for the primary of a shard. */
@@ -138,7 +142,7 @@ final class SwitchoverRun implements AutoCloseable {
 
     /** Whether an address, such as a host name that only some servers use, leads to a data node that is known by another one. */
     boolean isSame(NodeAddress address, NodeAddress known) {
-        Wire other = wires.another(address);
+        AdminConnection other = connections.another(address);
         try {
             String process = process(other);
             return process != null && process.equals(process(dataNode(known)));
@@ -149,7 +153,7 @@ final class SwitchoverRun implements AutoCloseable {
         }
     }
 
-    private static @Nullable String process(Wire node) {
+    private static @Nullable String process(AdminConnection node) {
         return new InfoText(node.ask("INFO", "server")).field("run_id");
     }
 
@@ -157,12 +161,12 @@ final class SwitchoverRun implements AutoCloseable {
         return ReplicationInfo.parse(text).translated(this::reached);
     }
 
-    /** Where this process reaches whom servers reach there. */
+    /** The address at which this process reaches the server that announces this address. */
     NodeAddress reached(NodeAddress announced) {
         return watcher.known(watcher.deployment().addressTranslation().apply(announced));
     }
 
-    /** Waits until it holds, looking again and again; false if it does not within the bound. */
+    /** Polls the condition until it holds; false if it does not within the bound. */
     boolean await(Duration bound, BooleanSupplier condition) {
         long until = now() + bound.toNanos();
         while (!condition.getAsBoolean()) {
@@ -178,7 +182,7 @@ final class SwitchoverRun implements AutoCloseable {
         LockSupport.parkNanos(PAUSE);
     }
 
-    /** Tries again and again until it succeeds; null if so, else why it failed last. */
+    /** Repeats the step until it succeeds or the bound has passed. Returns null after a success, else the last failure. */
     @Nullable
     RedisException insist(Duration bound, Runnable step) {
         RedisException[] last = {null};
@@ -196,6 +200,6 @@ final class SwitchoverRun implements AutoCloseable {
 
     @Override
     public void close() {
-        wires.close();
+        connections.close();
     }
 }

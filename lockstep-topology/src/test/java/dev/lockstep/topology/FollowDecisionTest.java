@@ -14,7 +14,7 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Test;
 
-/** Who could not follow the next primary, and whether the lines that are given mend it. */
+/** Which nodes could not follow the next primary, and whether the given commands fix that. */
 class FollowDecisionTest {
 
     private static final NodeAddress A = new NodeAddress("a", 1);
@@ -69,7 +69,11 @@ class FollowDecisionTest {
         Map<NodeAddress, FollowerLogin> logins = new TreeMap<>();
         servers.forEach((at, server) -> logins.put(at, FollowerLogin.of(server.user, server.auth)));
         return FollowDecision.of(
-                A, successors, logins, (at, login) -> servers.get(at).refusal(login), RedisCli.PLAIN);
+                A,
+                successors,
+                logins,
+                (at, login) -> servers.get(at).refusal(login),
+                RedisCli.of(Deployment.parse("redis://h", Map.of())));
     }
 
     private Server named(String host) {

@@ -14,38 +14,38 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * All that the servers of a deployment told at one moment.
+ * All that the servers of a deployment reported at one moment.
  *
  * @param askedAt monotonic nanoseconds
- * @param topology of which the shards are
+ * @param topology the topology that the shards come from
  * @param problem why the deployment never had a verified primary; empty if it had
  * @param shards with all servers that are known, those that do not answer as well
  * @param electorate of all sentinels, also where a rule sees only those that answer
- * @param certificates of those that speak TLS
+ * @param certificates those of the servers that use TLS
  */
-record Facts(
+record ObservedFacts(
         Deployment deployment,
         long askedAt,
         Topology topology,
         String problem,
-        List<Copies> shards,
+        List<ShardServers> shards,
         List<Sentinel> sentinels,
         Electorate electorate,
         SlotDoubts slots,
-        Tried tried,
+        TrialResults tried,
         Map<NodeAddress, CertificateLife> certificates) {
 
     Stream<Server> servers() {
-        return shards.stream().flatMap(Copies::all);
+        return shards.stream().flatMap(ShardServers::all);
     }
 
     Stream<Server> primaries() {
         return servers().filter(Server::isPrimary);
     }
 
-    /** Those of the shard of one of these servers. */
-    Targets targets(Server server) {
-        return new Targets(shards.stream()
+    /** The target settings of this server's shard. */
+    TargetSettings targets(Server server) {
+        return new TargetSettings(shards.stream()
                 .filter(shard -> shard.name().equals(server.where().shard()))
                 .findFirst()
                 .orElseThrow());
@@ -55,9 +55,8 @@ record Facts(
         return new WriteCheck(server, targets(server));
     }
 
-    /** Everybody's answers. */
-    Stream<Told> told() {
-        return Stream.concat(servers().map(Server::told), sentinels.stream().map(Sentinel::told));
+    Stream<Answers> answers() {
+        return Stream.concat(servers().map(Server::answers), sentinels.stream().map(Sentinel::answers));
     }
 
     /** For lines that people type. */
@@ -65,7 +64,7 @@ record Facts(
         return RedisCli.of(deployment);
     }
 
-    /** Whether all of it is on this machine, where an outage takes everything anyway and nobody listens on the wire. */
+    /** Whether all servers are on this machine, where an outage hits all anyway and no traffic crosses a network. */
     boolean isLocal() {
         return servers().map(Server::address).allMatch(NodeAddress::isLoopback)
                 && sentinels.stream().map(Sentinel::address).allMatch(NodeAddress::isLoopback);
@@ -75,7 +74,7 @@ record Facts(
     boolean isTranslated() {
         Stream<Fields> named =
                 Stream.concat(servers().map(Server::info), sentinels.stream().map(Sentinel::group));
-        return named.flatMap(Facts::addresses)
+        return named.flatMap(ObservedFacts::addresses)
                 .anyMatch(address ->
                         !deployment.addressTranslation().apply(address).equals(address));
     }
@@ -88,17 +87,17 @@ record Facts(
     }
 
     /** Without the servers that did not answer one of these questions. */
-    Facts answering(Set<Ask> questions) {
+    ObservedFacts answering(Set<Question> questions) {
         return with(
-                server -> Optional.of(server).filter(each -> each.told().answered(questions)),
+                server -> Optional.of(server).filter(each -> each.answers().answered(questions)),
                 sentinels.stream()
-                        .filter(sentinel -> sentinel.told().answered(questions))
+                        .filter(sentinel -> sentinel.answers().answered(questions))
                         .toList(),
                 slots);
     }
 
     /** The same with what has been written since an earlier moment, and without doubts that were not there then. */
-    Facts since(Facts before) {
+    ObservedFacts since(ObservedFacts before) {
         Map<NodeAddress, Server> earlier =
                 before.servers().collect(Collectors.toMap(Server::address, Function.identity(), (one, same) -> one));
         return with(
@@ -107,8 +106,8 @@ record Facts(
                 slots.since(before.slots));
     }
 
-    private Facts with(Function<Server, Optional<Server>> change, List<Sentinel> others, SlotDoubts doubts) {
-        return new Facts(
+    private ObservedFacts with(Function<Server, Optional<Server>> change, List<Sentinel> others, SlotDoubts doubts) {
+        return new ObservedFacts(
                 deployment,
                 askedAt,
                 topology,

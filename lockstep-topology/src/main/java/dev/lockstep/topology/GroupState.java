@@ -13,22 +13,22 @@ import org.jspecify.annotations.Nullable;
  *
  * @param name under which the sentinels know the primary
  * @param primary the verified primary
- * @param told what each data node that answered told, the primary included
+ * @param told the INFO of each data node that answered, the primary included
  * @param silent why other data nodes and sentinels did not answer, by their addresses
- * @param unreached the data nodes among the silent that did not even refuse to answer
- * @param sentinels those that answered
+ * @param unreached the silent data nodes that did not even send an error reply
+ * @param sentinels the sentinels that answered
  * @param cli for lines that people type
  */
-record GroupSight(
+record GroupState(
         String name,
         NodeAddress primary,
         Map<NodeAddress, ReplicationInfo> told,
         Map<NodeAddress, String> silent,
         Set<NodeAddress> unreached,
-        List<SentinelSight> sentinels,
+        List<SentinelState> sentinels,
         RedisCli cli) {
 
-    GroupSight {
+    GroupState {
         told = Map.copyOf(told);
         silent = Map.copyOf(silent);
         unreached = Set.copyOf(unreached);
@@ -38,18 +38,17 @@ record GroupSight(
     /** Every replica that some sentinel lists, in its order. */
     Set<NodeAddress> replicas() {
         Set<NodeAddress> all = new LinkedHashSet<>();
-        for (SentinelSight sentinel : sentinels) {
+        for (SentinelState sentinel : sentinels) {
             sentinel.replicas().forEach(replica -> all.add(replica.address()));
         }
         all.remove(primary);
         return all;
     }
 
-    /** How many sentinels are there, and how many there should be. */
     Electorate electorate() {
         Set<String> ids = new HashSet<>();
         int others = 0;
-        for (SentinelSight sentinel : sentinels) {
+        for (SentinelState sentinel : sentinels) {
             ids.add(sentinel.id());
             others = Math.max(others, sentinel.others());
         }
@@ -59,9 +58,9 @@ record GroupSight(
         return new Electorate(ids.size(), away.size(), 1 + others);
     }
 
-    /** The lines that have all sentinels forget who is gone for good. */
+    /** The lines that have all sentinels forget the servers that are gone for good. */
     List<String> forgetting() {
-        return cli.forget(name, sentinels.stream().map(SentinelSight::address).toList());
+        return cli.forget(name, sentinels.stream().map(SentinelState::address).toList());
     }
 
     /** The primary and the replicas that have a link to theirs. */
@@ -82,7 +81,7 @@ record GroupSight(
         return info == null ? null : info.priority();
     }
 
-    /** Whether a sentinel might choose it. */
+    /** Whether a sentinel might promote the replica. */
     boolean isPromotable(NodeAddress replica) {
         Integer own = priority(replica);
         return (own != null && own > 0)
@@ -91,11 +90,11 @@ record GroupSight(
                         .anyMatch(seen -> seen.address().equals(replica) && seen.priority() > 0);
     }
 
-    /** A sentinel that takes a replica for dead which answers here; null if there is none. */
+    /** A sentinel that marks the replica as down although it answers this process; null if there is none. */
     @Nullable
-    SentinelSight blindTo(NodeAddress replica) {
-        for (SentinelSight sentinel : sentinels) {
-            List<SentinelSight.Replica> seen = sentinel.replicas().stream()
+    SentinelState blindTo(NodeAddress replica) {
+        for (SentinelState sentinel : sentinels) {
+            List<SentinelState.Replica> seen = sentinel.replicas().stream()
                     .filter(each -> each.address().equals(replica))
                     .toList();
             boolean dead = !seen.isEmpty()
@@ -111,24 +110,24 @@ record GroupSight(
         return blindTo(replica) != null;
     }
 
-    /** Whether it lives, as its primary says, and was not reached: perhaps it was only busy. */
+    /** Whether the replica was not reached although its primary hears from it. It may only have been busy. */
     boolean isBusy(NodeAddress replica) {
         ReplicationInfo leads = told.get(primary);
         return leads != null && unreached.contains(replica) && AnnouncedAddress.isInStep(leads, replica);
     }
 
-    /** Whether it may look better in a moment. */
+    /** Whether a second look may find the group in a better state. */
     boolean isUnsettled() {
         return replicas().stream().anyMatch(replica -> isMisjudged(replica) || isBusy(replica));
     }
 
     /** Where servers reach a node. */
     NodeAddress announced(NodeAddress node) {
-        for (SentinelSight sentinel : sentinels) {
+        for (SentinelState sentinel : sentinels) {
             if (sentinel.primary().equals(node)) {
                 return sentinel.announced();
             }
-            for (SentinelSight.Replica replica : sentinel.replicas()) {
+            for (SentinelState.Replica replica : sentinel.replicas()) {
                 if (replica.address().equals(node)) {
                     return replica.announced();
                 }

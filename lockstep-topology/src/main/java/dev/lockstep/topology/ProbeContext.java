@@ -5,23 +5,23 @@ import java.util.concurrent.Executor;
 import java.util.function.LongSupplier;
 
 /**
- * What every probe needs in order to speak to its server.
+ * What the probes and shards of one watcher share: its clients, its thread, its clock, and what it has learnt.
  *
  * @param client connects to data nodes
  * @param sentinelClient connects to sentinels
  * @param owner runs tasks on the watcher's thread, which alone touches the probes
  * @param clock nanoseconds, monotonic
  */
-record Peers(
+record ProbeContext(
         Deployment deployment,
         RedisClient client,
         RedisClient sentinelClient,
         Executor owner,
         LongSupplier clock,
         HistoryGraph histories,
-        Names names) {
+        NodeAliases names) {
 
-    /** The address under which a node is known that servers name so. */
+    /** The main address, after translation, of a node that servers announce as {@code told}. */
     NodeAddress reached(NodeAddress told) {
         return names.known(deployment.addressTranslation().apply(told));
     }
@@ -32,14 +32,6 @@ record Peers(
 
     long connectTimeout() {
         return deployment.connectTimeout().toNanos();
-    }
-
-    Approach toDataNode() {
-        return Approach.toDataNode(deployment);
-    }
-
-    Approach toSentinel() {
-        return Approach.toSentinel(deployment);
     }
 
     boolean cluster() {

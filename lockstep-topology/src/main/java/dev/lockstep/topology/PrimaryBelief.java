@@ -4,16 +4,16 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Who is held to be the primary of a shard, and on what grounds. Immutable.
+ * The node that the watcher accepts as the primary of a shard, and the grounds for it. Immutable.
  *
  * @param primary the node that was verified last; null before the first
  * @param demoted whether it has said since that it is a replica, so that the shard has no primary
- * @param history the last history that it told as a primary
+ * @param history the last history that it reported as a primary
  * @param epoch the highest sentinel epoch that was accepted; -1 before any
  * @param verifiedAt when it last answered as a primary, in nanoseconds of the watcher's clock
  * @param strays histories of nodes that called themselves primary while this one demonstrably was
  */
-record Belief(
+record PrimaryBelief(
         @Nullable NodeAddress primary,
         boolean demoted,
         String history,
@@ -21,9 +21,9 @@ record Belief(
         long verifiedAt,
         Set<String> strays) {
 
-    static final Belief NONE = new Belief(null, false, "", -1, 0, Set.of());
+    static final PrimaryBelief NONE = new PrimaryBelief(null, false, "", -1, 0, Set.of());
 
-    Belief {
+    PrimaryBelief {
         strays = Set.copyOf(strays);
     }
 
@@ -33,12 +33,12 @@ record Belief(
         return demoted ? null : primary;
     }
 
-    /** The same node, reached elsewhere. */
-    Belief at(NodeAddress address) {
-        return new Belief(address, demoted, history, epoch, verifiedAt, strays);
+    /** The same belief with another address of the primary. */
+    PrimaryBelief at(NodeAddress address) {
+        return new PrimaryBelief(address, demoted, history, epoch, verifiedAt, strays);
     }
 
-    Belief asDemoted() {
-        return demoted ? this : new Belief(primary, true, history, epoch, verifiedAt, strays);
+    PrimaryBelief asDemoted() {
+        return demoted ? this : new PrimaryBelief(primary, true, history, epoch, verifiedAt, strays);
     }
 }

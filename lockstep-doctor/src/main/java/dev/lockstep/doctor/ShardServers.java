@@ -13,15 +13,15 @@ import org.jspecify.annotations.Nullable;
  * @param shard as the topology has it
  * @param primary null if it has none
  */
-record Copies(Shard shard, @Nullable Server primary, List<Server> replicas) {
+record ShardServers(Shard shard, @Nullable Server primary, List<Server> replicas) {
 
     Stream<Server> all() {
         return Stream.concat(Stream.ofNullable(primary), replicas.stream());
     }
 
-    /** The same with what becomes of each server: another one, or nothing. */
-    Copies with(Function<Server, Optional<Server>> change) {
-        return new Copies(
+    /** The same shard with each server replaced or dropped by {@code change}. */
+    ShardServers with(Function<Server, Optional<Server>> change) {
+        return new ShardServers(
                 shard,
                 Optional.ofNullable(primary).flatMap(change).orElse(null),
                 replicas.stream().map(change).flatMap(Optional::stream).toList());
@@ -32,7 +32,7 @@ record Copies(Shard shard, @Nullable Server primary, List<Server> replicas) {
         return primary == null ? 0 : primary.info().number("sync_full", 0);
     }
 
-    /** Whether that is more than its replicas account for. */
+    /** Whether the primary has begun more full copies than its replicas account for. */
     boolean repeatsFullCopies() {
         return fullCopies() > replicas.size() + 1;
     }

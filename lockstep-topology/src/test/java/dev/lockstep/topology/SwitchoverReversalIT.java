@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 
 /** Switchovers after which a node cannot follow the new primary, for a reason that could not be seen before. */
 @Tag("long")
-class WayBackIT {
+class SwitchoverReversalIT {
 
     private static final String SECRET = "data-secret";
 
@@ -40,7 +40,7 @@ class WayBackIT {
         return servers.uri().replace("://:", "://app:");
     }
 
-    /** While the sentinels are being told, the target forgets this user. */
+    /** While the sentinels get the order, the target forgets this user. */
     private static SwitchoverException failure(String uri, LocalServer target) {
         SwitchoverException failure = catchThrowableOfType(
                 SwitchoverException.class,

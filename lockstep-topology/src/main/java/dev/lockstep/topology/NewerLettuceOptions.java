@@ -4,12 +4,12 @@ import io.lettuce.core.ClientOptions;
 import io.lettuce.core.MaintNotificationsConfig;
 
 /** Settings that only later releases of Lettuce know, and whose defaults do harm here. */
-final class LaterSettings {
+final class NewerLettuceOptions {
 
-    private LaterSettings() {}
+    private NewerLettuceOptions() {}
 
     static void applyTo(ClientOptions.Builder options) {
-        // Only pays for taking commands out of the middle, which nobody does.
+        // This queue only helps to remove commands from the middle, which Lockstep never does.
         ifKnown(() -> options.useHashIndexQueue(false));
         ifKnown(() -> options.maintNotificationsConfig(MaintNotificationsConfig.disabled()));
     }
