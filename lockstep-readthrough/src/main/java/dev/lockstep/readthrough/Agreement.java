@@ -6,16 +6,16 @@ import java.util.Locale;
 public enum Agreement {
 
     /**
-     * A read that begins after a commit never gets an older value, also while nodes die. Writers call {@link
-     * ReadThrough#changing} before they commit, which costs them a lock, a deletion and a look at the gate. Needs small
-     * tables in the database.
+     * A read that begins after a commit never gets an older value, also while nodes die. Writers call
+     * {@link ReadThrough#changing} before they commit, which costs them a lock, a deletion and a read of the gate.
+     * Needs small tables in the database.
      */
     NEVER_OLDER,
 
     /**
-     * A read may get an older value until the writer's {@link ReadThrough#changed} has returned, which he calls after the commit.
-     * If he dies in between, the old value stays until it expires. A failover may bring an older value back for a moment, until his
-     * process has repeated the deletion. Needs nothing in the database.
+     * A read may get an older value until the writer's {@link ReadThrough#changed} has returned, which it calls after the commit.
+     * If the writer dies in between, the old value stays until it expires. A failover may bring an older value back for a moment,
+     * until the writer's process has repeated the deletion. Needs nothing in the database.
      */
     SOON_EQUAL;
 

@@ -5,11 +5,11 @@ import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides which keys go past the cache for a while, because it only makes their readers wait: keys that are changed all the time, and keys
- * that take too long to load. Each process decides for itself, and writers delete such keys like all others.
+ * Decides which keys bypass the cache for a while, because it only delays their readers: keys that change all the time, and keys that load
+ * too slowly. Each process decides for itself. Writers delete such keys like all others.
  *
- * <p>A key that is missed {@link #MISSES} times within a second goes past the cache if its reads, hits included, took longer on average
- * than a load. So the cache goes on to shield a query that is expensive.
+ * <p>A key that is missed {@link #MISSES} times within a second bypasses the cache if its reads, hits included, took longer on average
+ * than a load. So the cache still shields an expensive query.
  */
 final class Bypass {
 
@@ -24,7 +24,7 @@ final class Bypass {
     private static final class Watch {
         final String key;
         final long began;
-        /** How long the key went past the cache before it began. */
+        /** How long the key bypassed the cache before this watch began. */
         final long pause;
 
         long lastMiss;
@@ -44,7 +44,7 @@ final class Bypass {
             return now - began > WINDOW;
         }
 
-        /** Says whether the cache does not pay. Readers that wait for the same load are one miss. */
+        /** Returns whether the cache costs more than it saves. Readers that wait for the same load are one miss. */
         synchronized boolean count(long from, long now, boolean missed, long loadNanos) {
             reads++;
             readNanos += now - from;
@@ -71,7 +71,7 @@ final class Bypass {
     }
 
     /**
-     * Counts a read through the cache, and says whether the key goes past it from now on.
+     * Counts a read through the cache, and returns whether the key bypasses it from now on.
      *
      * @param loadNanos how long its load took; {@link Long#MAX_VALUE} if it had none
      */
@@ -91,7 +91,6 @@ final class Bypass {
         return true;
     }
 
-    /** Lets a key go past the cache for so long. */
     void open(String key, long now, long nanos) {
         watches.set(place(key), new Watch(key, now + nanos, nanos));
     }

@@ -5,8 +5,7 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How a cache keeps its values. Immutable; every method that changes something returns another one. All processes that share a
- * cache need the same.
+ * How a cache keeps its values. Immutable; each setter returns a new spec. All processes that share a cache need the same.
  *
  * <pre>{@code
  * CacheSpec.json(Product.class).expiry(Duration.ofHours(1))
@@ -20,10 +19,9 @@ public final class CacheSpec<V> {
     private static final Duration CLAIM = Duration.ofSeconds(5);
     private static final Duration YEAR = Duration.ofDays(365);
 
-    /** How long something lasts. */
     private record Times(Duration expiry, Duration absence, Duration load, Duration patience, Duration ahead) {}
 
-    /** What is kept in this JVM. */
+    /** The size and the lease of the near cache. */
     record NearSpec(long entries, Duration lease) {}
 
     private final ValueCodec<V> codec;
@@ -56,7 +54,7 @@ public final class CacheSpec<V> {
         return of(ValueCodec.json(type));
     }
 
-    /** How far it agrees with the database; {@link Agreement#NEVER_OLDER} if not set. */
+    /** How far the cache agrees with the database; {@link Agreement#NEVER_OLDER} if not set. */
     public CacheSpec<V> agreement(Agreement choice) {
         return new CacheSpec<>(codec, choice, times, near, bypass);
     }
@@ -69,7 +67,7 @@ public final class CacheSpec<V> {
         return with(new Times(within("expiry", time, MOMENT), times.absence, times.load, times.patience, times.ahead));
     }
 
-    /** How long it is remembered that a key has no value, from zero to a year; 5 minutes if not set. */
+    /** How long the cache remembers that a key has no value, from zero to a year; 5 minutes if not set. */
     public CacheSpec<V> absence(Duration time) {
         return with(new Times(
                 times.expiry, within("absence", time, Duration.ZERO), times.load, times.patience, times.ahead));
@@ -85,8 +83,8 @@ public final class CacheSpec<V> {
     }
 
     /**
-     * How long a read waits for somebody else who loads the same value, before it loads by itself: from zero to a year; 2
-     * seconds if not set.
+     * How long a read waits for another caller that loads the same value, before it loads by itself: from zero to a year;
+     * 2 seconds if not set.
      */
     public CacheSpec<V> waitForOthers(Duration time) {
         return with(new Times(
@@ -94,10 +92,10 @@ public final class CacheSpec<V> {
     }
 
     /**
-     * Has a value that is read be loaded anew if it would expire within this time. Readers still get the one that is there, so that
-     * nobody waits for the database. Only one process loads it, in the background. Never if not set, or zero.
+     * Reloads a value that is read within this time before its expiry. Readers still get the present value, so none waits for the
+     * database. Only one process reloads it, in the background. Off if not set, or zero.
      *
-     * @param before less than nine tenths of the {@link #expiry}. What stays for no longer than this is not refreshed
+     * @param before less than nine tenths of the {@link #expiry}. A value that stays no longer than this is not refreshed
      */
     public CacheSpec<V> refreshAhead(Duration before) {
         return with(new Times(
@@ -109,16 +107,16 @@ public final class CacheSpec<V> {
     }
 
     /**
-     * Keeps values in this JVM, too, in front of Redis: for what is read much and changed seldom. Hits ask nobody, and return the
-     * same object again and again: values must not be changed.
+     * Keeps values in this JVM, too, in front of Redis: for values that are read often and changed seldom. A hit contacts no server
+     * and always returns the same object, so callers must not change it.
      *
      * <p>With {@link Agreement#NEVER_OLDER} every transaction that changes this cache waits for {@code lease} before its commit, in
      * whatever process, and hits begin about a second after the cache was made. With {@link Agreement#SOON_EQUAL} other processes may
      * show an older value for so long after {@link ReadThrough#changed} has returned.
      *
-     * @param entries how many; those stay that are read often
-     * @param lease from 20 to 50 ms, or to a minute with {@link Agreement#SOON_EQUAL}. Redis is asked for a sign of life twice in that
-     *     time; if none comes, hits ask it again
+     * @param entries the most entries; the cache prefers those that are read often
+     * @param lease from 20 to 50 ms, or to a minute with {@link Agreement#SOON_EQUAL}. The client probes Redis twice in that time;
+     *     without a reply, reads go to Redis again
      */
     public CacheSpec<V> near(long entries, Duration lease) {
         NearCacheSpec.entries(entries).lease(lease); // refuses what no near cache can do
@@ -126,8 +124,8 @@ public final class CacheSpec<V> {
     }
 
     /**
-     * Whether a key goes past the cache for a while when the cache only makes its readers wait: when it is changed all the time, or takes
-     * longer than the {@link #longestLoad}. Yes if not set. Say no if fewer queries matter more than quick reads.
+     * Whether a key bypasses the cache for a while when the cache only delays its readers: when it changes all the time, or loads for
+     * longer than the {@link #longestLoad}. True if not set. Pass false if fewer queries matter more than quick reads.
      */
     public CacheSpec<V> bypass(boolean allowed) {
         return new CacheSpec<>(codec, agreement, times, near, allowed);
@@ -145,7 +143,7 @@ public final class CacheSpec<V> {
         return time;
     }
 
-    /** What can be said only when all is set. */
+    /** Checks the settings that depend on each other. */
     void mustFit() {
         if (times.ahead.compareTo(times.expiry.multipliedBy(9).dividedBy(10)) >= 0) {
             throw new IllegalArgumentException("refreshAhead is " + times.ahead + ", and expiry " + times.expiry
@@ -153,9 +151,8 @@ public final class CacheSpec<V> {
         }
         if (near != null && agreement == Agreement.NEVER_OLDER && near.lease.compareTo(Lease.LONGEST) > 0) {
             throw new IllegalArgumentException("The lease of the near cache is " + near.lease
-                    + ", and every transaction that changes the cache would wait that long. Expected at" + " most "
-                    + Lease.LONGEST
-                    + ", or a cache that is " + Agreement.SOON_EQUAL.id());
+                    + ", and every transaction that changes the cache would wait that long. Expected at most "
+                    + Lease.LONGEST + ", or a cache that is " + Agreement.SOON_EQUAL.id());
         }
     }
 

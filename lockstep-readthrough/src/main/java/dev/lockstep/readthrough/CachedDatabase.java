@@ -17,7 +17,7 @@ import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A database and the Redis in front of it: where its caches come from. One instance per process, closed at the end.
+ * A database and the Redis in front of it, which creates the caches. One instance per process, closed at the end.
  *
  * <pre>{@code
  * try (Lockstep redis = Lockstep.connect(uri);
@@ -26,15 +26,15 @@ import org.jspecify.annotations.Nullable;
  * }
  * }</pre>
  *
- * <p>For caches that are {@link Agreement#NEVER_OLDER} it keeps one connection to the database, and a thread that asks it three
- * times a second which Redis counts. Up to four more threads refresh values, if there are any to be refreshed.
+ * <p>For caches that are {@link Agreement#NEVER_OLDER} it keeps one connection to the database, and a thread that reads from it
+ * three times a second which history of Redis is valid. Up to four more threads refresh values when needed.
  */
 public final class CachedDatabase implements AutoCloseable {
 
     /** How long a read waits for Redis before it asks the database. */
     private static final Duration READ_PATIENCE = Duration.ofMillis(250);
 
-    /** How long a writer waits for Redis before he goes on without it. With the wait that follows, it is the double. */
+    /** How long a writer waits for Redis before it continues without it. The wait that follows doubles this. */
     private static final Duration WRITE_PATIENCE = Duration.ofSeconds(1);
 
     private static final String TRANSACTION_AWARE =
@@ -43,11 +43,11 @@ public final class CachedDatabase implements AutoCloseable {
     private final Lockstep redis;
     private final DataSource database;
     private final DataSource own;
-    private final Sources sources;
-    private final Origins origins = new Origins(this::primary, System::nanoTime);
+    private final TimeAndRandom sources;
+    private final ConnectionChecks checks = new ConnectionChecks(this::primary, System::nanoTime);
     private final ThreadPoolExecutor refreshers = Refreshes.threads();
-    private final List<Near<?, ?>> nears = new ArrayList<>();
-    private volatile @Nullable Transactions transactions;
+    private final List<NearValues<?, ?>> nears = new ArrayList<>();
+    private volatile @Nullable WriterTransactions transactions;
 
     private CachedDatabase(Lockstep redis, DataSource database, DataSource own) {
         this.redis = redis;
@@ -55,7 +55,7 @@ public final class CachedDatabase implements AutoCloseable {
         this.own = usable(own);
         AtomicLong count = new AtomicLong();
         String process = new BigInteger(96, new SecureRandom()).setBit(96).toString(Character.MAX_RADIX);
-        sources = new Sources(
+        sources = new TimeAndRandom(
                 System::nanoTime,
                 System::currentTimeMillis,
                 () -> ThreadLocalRandom.current().nextDouble(),
@@ -65,7 +65,7 @@ public final class CachedDatabase implements AutoCloseable {
     /**
      * Caches of a database, whose own connection comes out of the same source.
      *
-     * @param redis stays its caller's, and open for longer than this
+     * @param redis remains the caller's, and must stay open until this object is closed
      */
     public static CachedDatabase of(Lockstep redis, DataSource database) {
         return new CachedDatabase(redis, database, database);
@@ -81,11 +81,11 @@ public final class CachedDatabase implements AutoCloseable {
     }
 
     /**
-     * The SQL that makes the tables which a cache needs that is {@link Agreement#NEVER_OLDER}, for this kind of database. It may
-     * run again. As files, for tools that migrate databases, the same texts are on the class path: {@code postgresql.sql}, {@code
-     * mysql-2.sql} (for MariaDB, too) and {@code h2.sql} in {@code dev/lockstep/readthrough}.
+     * The SQL that creates the tables for {@link Agreement#NEVER_OLDER} in this kind of database. It may run repeatedly. As
+     * files, for tools that migrate databases, the same texts are on the class path: {@code postgresql.sql}, {@code mysql-2.sql}
+     * (for MariaDB, too) and {@code h2.sql} in {@code dev/lockstep/readthrough}.
      *
-     * @throws SQLException if it cannot be reached, or is not one that this works with
+     * @throws SQLException if the database cannot be reached, or is not supported
      */
     public static String migration(DataSource database) throws SQLException {
         try (Connection connection = database.getConnection()) {
@@ -111,8 +111,8 @@ public final class CachedDatabase implements AutoCloseable {
      * @param name begins its keys in Redis, and is the same in every process that shares it
      * @param loader reads what is missing
      * @throws IllegalArgumentException if two settings do not fit together
-     * @throws SQLException if it is to be never older, and the database cannot be reached, is not one that this works with, or
-     *     lacks a table or a right; the message says which, and what to do
+     * @throws SQLException if the cache is never-older, and the database cannot be reached, is not supported, or lacks a table
+     *     or a right; the message says which, and what to do
      */
     public <K, V> ReadThrough<K, V> cache(String name, Loader<K, V> loader, CacheSpec<V> spec) throws SQLException {
         if (name.isBlank()) {
@@ -120,28 +120,30 @@ public final class CachedDatabase implements AutoCloseable {
         }
         spec.mustFit();
         boolean neverOlder = spec.agreement() == Agreement.NEVER_OLDER;
-        Transactions writers = neverOlder ? transactions() : null;
+        WriterTransactions writers = neverOlder ? transactions() : null;
         DatabaseGate guard = writers == null ? null : writers.gate();
         View<String, String> view = redis.primary()
-                .codec(Texts.CODEC)
+                .codec(RedisEntries.CODEC)
                 .repairing(neverOlder ? RepairPolicy.IGNORE : RepairPolicy.INVALIDATE);
-        Texts texts = new Texts(name, view.within(READ_PATIENCE), !neverOlder);
+        RedisEntries entries = new RedisEntries(name, view.within(READ_PATIENCE), !neverOlder);
         Cells cells = new Cells(name);
-        Loads<K, V> loads = new Loads<>(database, loader, spec, origins, sources.clock());
-        Parts<K, V> parts = new Parts<>(cells, spec, gate(guard, cells, texts), texts, loads, sources, new Warnings());
-        Refreshes<K, V> refreshes = new Refreshes<>(parts, refreshers);
-        Near<K, V> near = near(parts, refreshes, guard);
-        Reads<K, V> reads = new Reads<>(parts, (key, payload) -> {
+        Loads<K, V> loads = new Loads<>(database, loader, spec, checks, sources.clock());
+        Gate gate = gate(guard, cells, entries);
+        Warnings warnings = new Warnings();
+        Refreshes<K, V> refreshes = new Refreshes<>(cells, spec, gate, entries, loads, sources, refreshers);
+        NearValues<K, V> near = near(cells, spec, gate, refreshes, guard);
+        Reads<K, V> reads = new Reads<>(cells, spec, gate, entries, loads, sources, warnings, (key, payload) -> {
             refreshes.shown(key, Payload.dueAt(payload));
             if (near != null) {
                 near.keep(key);
             }
         });
-        Writer writer = writers == null
-                ? null
-                : new Writer(
-                        writers, parts, new Texts(name, view.within(WRITE_PATIENCE), false), WRITE_PATIENCE.toNanos());
-        return new ReadThrough<>(parts, reads, refreshes, near, view, writer);
+        Writer writer = null;
+        if (writers != null) {
+            RedisEntries patient = new RedisEntries(name, view.within(WRITE_PATIENCE), false);
+            writer = new Writer(writers, cells, gate, patient, sources.clock(), warnings, WRITE_PATIENCE.toNanos());
+        }
+        return new ReadThrough<>(cells, reads, loads, refreshes, near, writer, view, sources.clock(), warnings);
     }
 
     /**
@@ -172,63 +174,66 @@ public final class CachedDatabase implements AutoCloseable {
      * @param older whether its transaction began before the lookup
      */
     public boolean mayKeepWhatWasReadBy(Connection connection, boolean older) {
-        return older ? origins.isPublicDespiteItsAge(connection) : origins.isPublic(connection);
+        return older ? checks.isPublicDespiteItsAge(connection) : checks.isPublic(connection);
     }
 
     /**
-     * As {@link #mayKeepWhatWasReadBy}, for a caller that cannot see the connection of a load. Asks nobody, and so knows less: it says no
-     * behind a proxy that was seen to send reads to replicas, and for an hour after a sign that connections lead to a replica.
+     * As {@link #mayKeepWhatWasReadBy}, for a caller that cannot see the connection of a load. It sends no query, and so knows less: it
+     * returns false behind a proxy that was seen to send reads to replicas, and for an hour after a sign that connections lead to a
+     * replica.
      */
     public boolean mayKeepWhatWasReadByAnyConnection() {
-        return origins.areAllPublic();
+        return checks.areAllPublic();
     }
 
-    private synchronized <K, V> @Nullable Near<K, V> near(
-            Parts<K, V> parts, Refreshes<K, V> refreshes, @Nullable DatabaseGate guard) throws SQLException {
-        CacheSpec.NearSpec spec = parts.spec().near();
+    private synchronized <K, V> @Nullable NearValues<K, V> near(
+            Cells cells, CacheSpec<V> spec, Gate gate, Refreshes<K, V> refreshes, @Nullable DatabaseGate guard)
+            throws SQLException {
+        CacheSpec.NearSpec wanted = spec.near();
         if (guard != null) {
             // Rounded up, since writers wait for whole milliseconds.
             guard.near(
-                    parts.cells().lock(),
-                    spec == null ? 0 : (int) spec.lease().plusNanos(999_999).toMillis());
+                    cells.lock(),
+                    wanted == null ? 0 : (int) wanted.lease().plusNanos(999_999).toMillis());
         }
-        if (spec == null) {
+        if (wanted == null) {
             return null;
         }
-        Near<K, V> near = new Near<>(parts, refreshes, redis.primary().within(READ_PATIENCE), spec);
+        NearValues<K, V> near =
+                new NearValues<>(cells, spec, gate, refreshes, redis.primary().within(READ_PATIENCE));
         nears.add(near);
         return near;
     }
 
-    private Gate gate(@Nullable DatabaseGate guard, Cells cells, Texts texts) {
+    private Gate gate(@Nullable DatabaseGate guard, Cells cells, RedisEntries entries) {
         if (guard == null) {
             return OpenGate.INSTANCE;
         }
-        return guard.database().isMysql() ? new Schemas(guard, cells, texts, sources) : guard;
+        return guard.database().isMysql() ? new SchemaGate(guard, cells, entries, sources) : guard;
     }
 
-    private @Nullable Primary primary() {
-        Transactions known = transactions;
+    private @Nullable DatabasePrimary primary() {
+        WriterTransactions known = transactions;
         return known == null ? null : known.gate().primary();
     }
 
-    private synchronized Transactions transactions() throws SQLException {
-        Transactions known = transactions;
+    private synchronized WriterTransactions transactions() throws SQLException {
+        WriterTransactions known = transactions;
         if (known == null) {
-            known = new Transactions(
+            known = new WriterTransactions(
                     new DatabaseGate(own, redis::topology, sources.clock(), sources.words()), sources.clock());
             transactions = known;
         }
         return known;
     }
 
-    /** Gives back its connection. Its caches go past Redis from then on, and their writers fail. */
+    /** Returns its connection to the pool. From then on its caches bypass Redis, and their writers fail. */
     @Override
     public synchronized void close() {
         refreshers.getQueue().clear();
-        refreshers.shutdown(); // what is being loaded comes to its end
-        nears.forEach(Near::close);
-        Transactions known = transactions;
+        refreshers.shutdown(); // running loads finish
+        nears.forEach(NearValues::close);
+        WriterTransactions known = transactions;
         if (known != null) {
             known.gate().close();
         }

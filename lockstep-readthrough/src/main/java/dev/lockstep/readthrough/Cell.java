@@ -1,23 +1,23 @@
 package dev.lockstep.readthrough;
 
-import io.lettuce.core.cluster.SlotHash;
+import dev.lockstep.topology.internal.KeySlot;
 import java.nio.charset.StandardCharsets;
 
 /**
- * A place in Redis, and the lock of the database that belongs to it.
+ * A key in Redis, and the lock in the database that guards it.
  *
- * @param key as {@link Texts#CODEC} has it: one character for each byte
- * @param guarded whose lock it is: the key itself, or what several places have in common
+ * @param key as {@link RedisEntries#CODEC} has it: one character for each byte
+ * @param guarded the text that chooses the lock: the key itself, or one text for all names of a cache
  */
 record Cell(String key, int slot, String guarded) {
 
     static Cell of(String text) {
         byte[] bytes = text.getBytes(StandardCharsets.UTF_8);
         String key = new String(bytes, StandardCharsets.ISO_8859_1);
-        return new Cell(key, SlotHash.getSlot(bytes), key);
+        return new Cell(key, KeySlot.of(bytes), key);
     }
 
-    /** Whether it is one of the places that a whole cache has in common. */
+    /** Whether this key holds a name of the whole cache, instead of a value. */
     boolean isName() {
         return !guarded.equals(key);
     }

@@ -6,10 +6,11 @@ import java.util.List;
 import java.util.stream.IntStream;
 
 /**
- * Where a cache has its entries: {@code NAME:KEY} for a value.
+ * The Redis keys of a cache: {@code NAME:KEY} for a value.
  *
- * <p>A cache is cleared by deleting its names. There are several, so that in a cluster not every read goes to the same shard; one
- * lock stands for all of them.
+ * <p>A value is valid only while it carries the cache's current <em>name</em>, a random word. So a writer clears the cache by
+ * deleting its names. There are several, so that in a cluster not every read goes to the same shard; one lock stands for all of
+ * them.
  */
 final class Cells {
 
@@ -30,7 +31,7 @@ final class Cells {
     }
 
     /**
-     * The place of a key.
+     * The Redis key of an application's key.
      *
      * @throws IllegalArgumentException if the key has no text by which other processes know it, too
      */
@@ -42,7 +43,7 @@ final class Cells {
         return Cell.of(prefix + key.name());
     }
 
-    /** What a writer deletes: the places of keys, and those where readers of the first release keep them. */
+    /** What a writer deletes: the Redis keys of today, and those that readers of the first release use. */
     List<Cell> ofAll(Collection<?> keys) {
         List<Cell> cells = new ArrayList<>(keys.size());
         for (Object key : keys) {
@@ -56,7 +57,7 @@ final class Cells {
         return cells;
     }
 
-    /** Where the name is that counts for the value in this place. */
+    /** The key of the name that this value must carry. */
     Cell nameOf(Cell value) {
         return names.get(value.slot() % NAMES);
     }
@@ -65,12 +66,12 @@ final class Cells {
         return names;
     }
 
-    /** The lock that stands for the whole cache. */
+    /** The lock of the whole cache. */
     int lock() {
         return lock;
     }
 
-    /** The name that people know. */
+    /** The name that the application gave the cache. */
     @Override
     public String toString() {
         return prefix.substring(0, prefix.length() - 1);

@@ -14,8 +14,8 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * What one transaction changes in several caches of a database, gathered while it runs, and told to all of them together: a commit
- * then waits for Redis once.
+ * What one transaction changes in several caches of a database. The application collects the changes while the transaction runs
+ * and reports them together, so a commit waits for Redis only once.
  *
  * <pre>{@code
  * Changes changes = new Changes();
@@ -31,19 +31,19 @@ public final class Changes {
 
     private final Map<ReadThrough<?, ?>, Set<Cell>> changed = new LinkedHashMap<>();
 
-    /** Some keys of a cache. */
+    /** Adds some keys of a cache. */
     public <K> void add(ReadThrough<K, ?> cache, Collection<? extends K> keys) {
         changed.computeIfAbsent(cache, any -> new LinkedHashSet<>())
                 .addAll(cache.cells().ofAll(keys));
     }
 
-    /** Any or all of what a cache has. */
+    /** Adds a whole cache. */
     public void addAll(ReadThrough<?, ?> cache) {
         changed.computeIfAbsent(cache, any -> new LinkedHashSet<>())
                 .addAll(cache.cells().names());
     }
 
-    /** Whether there is this key, or the whole cache, among the changes: its value is not what the cache has. */
+    /** Whether this key or its whole cache is among the changes, so that the cached value is outdated. */
     public <K> boolean has(ReadThrough<K, ?> cache, K key) {
         Set<Cell> cells = changed.get(cache);
         if (cells == null) {
@@ -54,7 +54,7 @@ public final class Changes {
     }
 
     /**
-     * What {@link ReadThrough#changing} does, for all at once. Of caches that are {@link Agreement#SOON_EQUAL} nothing is done.
+     * What {@link ReadThrough#changing} does, for all at once. Skips caches that are {@link Agreement#SOON_EQUAL}.
      *
      * @param transaction the connection that has changed the rows and will commit them
      * @throws SQLException if the database refuses; then roll back

@@ -11,17 +11,19 @@ import java.sql.DatabaseMetaData;
 import java.sql.SQLException;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The databases beside which a cache can be kept true: those that end a transaction's locks only after its commit is
- * visible, and can say whether a lock is free without waiting for it.
+ * The databases beside which a cache can stay correct: those that release a transaction's locks only after its commit
+ * is visible, and can say whether a lock is free without waiting for it.
  */
 enum Database {
     POSTGRESQL("PostgreSQL", "postgresql.sql", "9.5"),
     MYSQL("MySQL", "mysql-2.sql", "8.0.1"),
     MARIADB("MariaDB", "mysql-2.sql", "10.6"),
-    /** Before 2.4.240, who found a lock free could still be shown what was there before the commit. */
+    /** Before 2.4.240, a reader that found a lock free could still see the rows from before the commit. */
     H2("H2", "h2.sql", "2.4.240");
 
     /**
@@ -47,7 +49,7 @@ enum Database {
     }
 
     /**
-     * Which one this is.
+     * The kind of database behind this connection.
      *
      * @throws DatabaseException if it is none of these, or too old
      */
@@ -64,8 +66,7 @@ enum Database {
     }
 
     static Database named(String product, String version) throws DatabaseException {
-        Matcher impostor = IMPOSTOR.matcher(version);
-        if (impostor.find()) {
+        if (IMPOSTOR.matcher(version).find()) {
             throw unknown(product + " " + version);
         }
         for (Database known : values()) {
@@ -89,18 +90,12 @@ enum Database {
     }
 
     private static DatabaseException unknown(String seen) {
-        StringBuilder known = new StringBuilder();
-        for (Database one : values()) {
-            known.append(known.isEmpty() ? "" : ", ")
-                    .append(one.product)
-                    .append(' ')
-                    .append(one.oldest);
-        }
+        String known =
+                Stream.of(values()).map(one -> one.product + " " + one.oldest).collect(Collectors.joining(", "));
         return new DatabaseException("This database is " + seen
                 + ". Lockstep does not know whether its locks can keep a cache from being older than the"
                 + " database. Expected one of: " + known
-                + ", or a newer one of these. Keep the"
-                + " cached tables in one of them, or read without this cache.");
+                + ", or a newer one of these. Keep the cached tables in one of them, or read without this cache.");
     }
 
     /** An expression in SQL that is true on a server that accepts no writes, such as a replica. */
@@ -179,7 +174,7 @@ enum Database {
         return nothing == null ? null : nothing + " and " + READ_COMMITTED;
     }
 
-    /** Where the SQL file with the tables lies on the class path. */
+    /** The class path location of the SQL file that creates the tables. */
     String migrationFile() {
         return Database.class.getPackageName().replace('.', '/') + "/" + migration;
     }

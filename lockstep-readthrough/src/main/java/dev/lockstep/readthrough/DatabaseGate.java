@@ -1,6 +1,6 @@
 package dev.lockstep.readthrough;
 
-import dev.lockstep.readthrough.GateDecision.Sight;
+import dev.lockstep.readthrough.GateDecision.SeenShard;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
@@ -27,15 +27,12 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * The gate of this process: reads the row in the database a few times in each second, and changes it when Redis has another
- * history than it names.
- */
+/** Reads the gate's row several times a second, and changes it when Redis has another history than it names. */
 final class DatabaseGate implements Gate, AutoCloseable {
 
     private static final Logger log = LoggerFactory.getLogger(DatabaseGate.class);
 
-    private static final long CALM = Belief.LASTS / 3;
+    private static final long CALM = KnownGate.LASTS / 3;
     private static final long LONGEST_CHANGE = TimeUnit.SECONDS.toNanos(3);
     private static final long BUSY = TimeUnit.MILLISECONDS.toNanos(20);
 
@@ -44,39 +41,39 @@ final class DatabaseGate implements Gate, AutoCloseable {
     private final Supplier<String> numbers;
     private final Database database;
     private final String schema;
-    private final Primary primary;
+    private final DatabasePrimary primary;
     private final Locks locks;
     private final GateTable table;
     private final Leases leases;
     private final OwnConnection connection;
-    private final Rounds<Boolean, GateRow> readings = new Rounds<>(all -> read());
-    private final Rounds<BitSet, BitSet> questions = new Rounds<>(this::ask);
-    private final Contest contest = new Contest();
+    private final QueryRounds<Boolean, GateRow> readings = new QueryRounds<>(all -> read());
+    private final QueryRounds<BitSet, BitSet> questions = new QueryRounds<>(this::ask);
+    private final RivalRedisCheck rivalCheck = new RivalRedisCheck();
     private final Semaphore wakeUp = new Semaphore(0);
     private final Thread thread = new Thread(this::run, "lockstep-gate");
 
-    /** For readers: from rows that count. */
-    private volatile @Nullable Belief belief;
-    /** For writers: from any row. If a row does not count, all its numbers are replaced before a reader uses it. */
-    private volatile @Nullable Belief latest;
+    /** For readers: from valid rows only. */
+    private volatile @Nullable KnownGate belief;
+    /** For writers: from any row. If a row is not valid, all its numbers are replaced before a reader uses it. */
+    private volatile @Nullable KnownGate latest;
     /** The last text that a writer has read; it stays the same for hours. */
     private volatile Map.Entry<String, GateState> parsed = Map.entry("", GateState.NEW);
     /** A writer was at another server that accepts writes: the database's address may lead there by now. */
     private volatile boolean doubted;
 
     private volatile String refused = "";
-    /** False while the thread waits for the database, and if that was in vain. */
+    /** False while the thread waits for the database, and after a failed attempt. */
     private volatile boolean answers = true;
 
     private volatile long busyUntil;
     private volatile boolean closed;
 
     /**
-     * Reads the gate, and names what Redis has if nobody has done so yet.
+     * Reads the gate, and writes the histories of Redis into it if no process has done so yet.
      *
      * @param own where its connection comes from
-     * @param numbers gives words that nobody was ever given
-     * @throws SQLException if the database is not one that this works with, or lacks a table or a right
+     * @param numbers supplies words that are unique among all processes
+     * @throws SQLException if the database is not supported, or lacks a table or a right
      */
     DatabaseGate(DataSource own, Supplier<Topology> redis, LongSupplier clock, Supplier<String> numbers)
             throws SQLException {
@@ -90,7 +87,7 @@ final class DatabaseGate implements Gate, AutoCloseable {
             connection.open();
             database = connection.use(Database::of);
             schema = connection.use(database::schema);
-            primary = new Primary(database, clock, true);
+            primary = new DatabasePrimary(database, clock, true);
             locks = new Locks(database, schema);
             table = new GateTable(database);
             connection.use(one -> {
@@ -111,12 +108,12 @@ final class DatabaseGate implements Gate, AutoCloseable {
         return database;
     }
 
-    /** Where the tables are. */
+    /** The schema of Lockstep's tables. */
     String schema() {
         return schema;
     }
 
-    Primary primary() {
+    DatabasePrimary primary() {
         return primary;
     }
 
@@ -126,7 +123,7 @@ final class DatabaseGate implements Gate, AutoCloseable {
 
     @Override
     public @Nullable GateState now() {
-        Belief known = belief;
+        KnownGate known = belief;
         if (known != null && known.holds(clock.getAsLong())) {
             return known.gate();
         }
@@ -144,12 +141,12 @@ final class DatabaseGate implements Gate, AutoCloseable {
 
     @Override
     public boolean allowsNear(int cache, long nanos) {
-        Belief known = belief;
+        KnownGate known = belief;
         long now = clock.getAsLong();
         return known != null && known.holds(now) && known.allowsNear(cache, nanos, now);
     }
 
-    /** Has writers wait for the near caches of a cache for at least so long, or no longer for those of this process. */
+    /** Makes writers wait at least this long for the near caches of a cache; 0 withdraws this process's lease. */
     void near(int cache, int millis) throws SQLException {
         mustBeOpen();
         try {
@@ -162,40 +159,40 @@ final class DatabaseGate implements Gate, AutoCloseable {
 
     /** How long a writer has to wait for near caches after it has deleted a key of this cache. */
     long nearNanos(int cache) {
-        Belief known = latest();
+        KnownGate known = latest();
         long now = clock.getAsLong();
         return known.holds(now) ? known.nearNanos(cache, now) : Lease.LONGEST.toNanos();
     }
 
-    /** What this process knew last, without asking. */
+    /** The last known state, without a query. */
     GateState last() {
         return latest().gate();
     }
 
-    private Belief latest() {
+    private KnownGate latest() {
         return Objects.requireNonNull(latest);
     }
 
-    /** For a writer: what the gate says after this was called. */
-    Belief fresh() throws SQLException {
+    /** For a writer: a state that was read after this call began. */
+    KnownGate fresh() throws SQLException {
         if (!asked(readings, true).counts()) {
             notice();
         }
         return latest();
     }
 
-    /** A writer has read the text of the row by its own connection. Returns just that: another reading may precede its locks. */
-    Belief heard(String text, long asked) throws DatabaseException {
+    /** Takes the row as a writer's connection read it. Returns that state: another read may precede the writer's locks. */
+    KnownGate heard(String text, long asked) throws DatabaseException {
         Map.Entry<String, GateState> known = parsed;
         if (!known.getKey().equals(text)) {
             known = Map.entry(text, parse(GateTable.unmarked(text)));
             parsed = known;
         }
         synchronized (this) {
-            Belief before = latest();
+            KnownGate before = latest();
             long now = clock.getAsLong();
-            latest = before.told(known.getValue(), asked, now);
-            return before.told(known.getValue(), before.askedAt(), now);
+            latest = before.after(known.getValue(), asked, now);
+            return before.after(known.getValue(), before.askedAt(), now);
         }
     }
 
@@ -244,7 +241,7 @@ final class DatabaseGate implements Gate, AutoCloseable {
         return connection.use(own -> new Locks(database, other).free(own, wanted));
     }
 
-    private <Q, A> A asked(Rounds<Q, A> rounds, Q question) throws SQLException {
+    private <Q, A> A asked(QueryRounds<Q, A> rounds, Q question) throws SQLException {
         try {
             return rounds.ask(question);
         } catch (SQLException | RuntimeException e) {
@@ -264,7 +261,7 @@ final class DatabaseGate implements Gate, AutoCloseable {
     }
 
     /** Closes the gate for writers who cannot reach the primaries of these slots. */
-    Belief close(Collection<Integer> slots) throws SQLException {
+    KnownGate close(Collection<Integer> slots) throws SQLException {
         return update(known -> {
             GateState away = GateDecision.away(known.gate(), slots, numbers.get());
             if (!away.equals(known.gate())) {
@@ -275,22 +272,22 @@ final class DatabaseGate implements Gate, AutoCloseable {
         });
     }
 
-    /** Looks often for a while, until Redis has told its new history and the gate names it. */
+    /** Reads the gate more often for a while, until Redis has reported its new history and the gate names it. */
     @Override
     public void notice() {
         long now = clock.getAsLong();
         boolean wasCalm = now - busyUntil > 0;
-        busyUntil = now + GateDecision.PATIENCE + Belief.LASTS;
+        busyUntil = now + GateDecision.PATIENCE + KnownGate.LASTS;
         if (wasCalm) {
             wakeUp.release();
         }
     }
 
-    /** Reads the row, changes it if it has to be changed, and so on until it is as it should be. */
-    private Belief update(Function<Belief, GateState> decision) throws SQLException {
+    /** Reads and changes the row until it matches the decision. */
+    private KnownGate update(Function<KnownGate, GateState> decision) throws SQLException {
         long until = clock.getAsLong() + LONGEST_CHANGE;
         while (true) {
-            Optional<Belief> known = connection.use(own -> tryUpdate(own, decision));
+            Optional<KnownGate> known = connection.use(own -> tryUpdate(own, decision));
             if (known.isPresent()) {
                 return known.get();
             }
@@ -303,10 +300,10 @@ final class DatabaseGate implements Gate, AutoCloseable {
     }
 
     /** Empty if a transaction holds the row. */
-    private Optional<Belief> tryUpdate(Connection own, Function<Belief, GateState> decision) throws SQLException {
+    private Optional<KnownGate> tryUpdate(Connection own, Function<KnownGate, GateState> decision) throws SQLException {
         while (true) {
             GateRow row = read(own);
-            Belief known = row.counts() ? belief : null;
+            KnownGate known = row.counts() ? belief : null;
             GateState next = known == null ? renewed(own, parse(row.state())) : decision.apply(known);
             if (known != null && next.equals(known.gate())) {
                 return Optional.of(known);
@@ -327,7 +324,7 @@ final class DatabaseGate implements Gate, AutoCloseable {
         GateRow row = table.read(own);
         primary.isAt(table.server());
         if (row.counts()) {
-            told(parse(row.state()), asked, belief == null && table.isOld(own, row));
+            learn(parse(row.state()), asked, belief == null && table.isOld(own, row));
         } else if (latest != null) {
             heard(row.state(), asked);
         }
@@ -342,21 +339,21 @@ final class DatabaseGate implements Gate, AutoCloseable {
         }
     }
 
-    /** @param old whether it has said so for longer than anybody believes anything */
-    private synchronized void told(GateState state, long asked, boolean old) {
-        Belief before = belief;
+    /** @param old whether the row has been unchanged for longer than any process trusts a state */
+    private synchronized void learn(GateState state, long asked, boolean old) {
+        KnownGate before = belief;
         long now = clock.getAsLong();
-        Belief after = before == null
-                ? Belief.first(state, asked, old ? asked - Belief.LASTS : now)
-                : before.told(state, asked, now);
+        KnownGate after = before == null
+                ? KnownGate.first(state, asked, old ? asked - KnownGate.LASTS : now)
+                : before.after(state, asked, now);
         belief = after;
-        latest = before == null ? after : latest().told(state, asked, now);
+        latest = before == null ? after : latest().after(state, asked, now);
     }
 
-    private GateState decision(Belief known) {
-        List<Sight> sights = sights();
+    private GateState decision(KnownGate known) {
+        List<SeenShard> sights = sights();
         GateState next = GateDecision.of(known, sights, clock.getAsLong(), numbers.get());
-        if (!next.equals(known.gate()) && contest.isOneTooMany(known.gate(), next, sights)) {
+        if (!next.equals(known.gate()) && rivalCheck.isOneTooMany(known.gate(), next, sights)) {
             log.error("Another program keeps a cache of this database in another Redis, so both caches may"
                     + " show old values. All processes whose caches use the same table lockstep_gate need"
                     + " the same Redis; give the others tables of their own (another schema) if they cache"
@@ -365,25 +362,25 @@ final class DatabaseGate implements Gate, AutoCloseable {
         return leases.kept(next);
     }
 
-    /** Nobody believes in what the gate said, so there is nothing to wait for. */
+    /** No process trusts the old state, so there is nothing to wait for. */
     private GateState renewed(Connection own, GateState old) throws SQLException {
         GateState state = old.renewed(numbers.get());
-        for (Sight sight : sights()) {
+        for (SeenShard sight : sights()) {
             state = state.named(sight.slots(), sight.history(), numbers.get());
         }
         boolean alone = old.allowsRenamedKeys() || (old.equals(GateState.NEW) && !table.hidesFirstRelease(own));
         return alone ? state.with(Lease.NO_FIRST_RELEASE) : state;
     }
 
-    private List<Sight> sights() {
-        List<Sight> sights = new ArrayList<>();
+    private List<SeenShard> sights() {
+        List<SeenShard> sights = new ArrayList<>();
         for (Shard shard : redis.get().shards()) {
             Node primary = shard.primary();
             ReplicationInfo told = primary == null || !primary.reachable() ? null : primary.info();
             if (told != null && told.role() == Role.PRIMARY) {
                 shard.slots()
                         .forEach(slots ->
-                                sights.add(new Sight(slots, told.position().history(), told.parentHistory())));
+                                sights.add(new SeenShard(slots, told.position().history(), told.parentHistory())));
             }
         }
         return sights;

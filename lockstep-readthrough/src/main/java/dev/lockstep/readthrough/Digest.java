@@ -5,7 +5,7 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.HexFormat;
 
-/** A short word for a text, the same in every process. Users choose keys, so it must be hard to find two texts with one word. */
+/** A short hash of a text, the same in every process. Users choose keys, so collisions must be hard to find. */
 final class Digest {
 
     private Digest() {}

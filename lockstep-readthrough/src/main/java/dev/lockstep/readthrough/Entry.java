@@ -3,13 +3,13 @@ package dev.lockstep.readthrough;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The texts that stand at keys of Redis: values, claims, and names of whole caches.
+ * The format of the texts in Redis: values, claims, and names of whole caches.
  *
- * <p>Each begins with the number under which it counts. Whatever does not begin exactly as expected is void: it is not there for
- * a reader, who may replace it. So nothing that other programs leave at a key does any harm.
+ * <p>Each begins with the gate's number under which it is valid. A reader treats any other text as missing, and may replace it.
+ * So nothing that other programs leave at a key does harm.
  *
- * <p>A text has one character for each byte (ISO 8859-1), so that whatever is found can be named exactly when it is replaced. An
- * entry that is no string is the empty text.
+ * <p>A text has one character for each byte (ISO 8859-1), so that a compare-and-set can name exactly what it found. An entry
+ * that is no string is the empty text.
  */
 final class Entry {
 
@@ -20,17 +20,17 @@ final class Entry {
         return "V" + number + ":" + name + ":" + payload;
     }
 
-    /** The right to fill a key. The id is given to nobody else, ever. */
+    /** The right to fill a key. The id is never used again. */
     static String claim(String number, String id) {
         return "C" + number + ":" + id;
     }
 
-    /** The name of a whole cache: its values count while they bear it. */
+    /** The name of a whole cache: its values are valid while they carry it. */
     static String name(String number, String name) {
         return "N" + number + ":" + name;
     }
 
-    /** The payload, if the text is a value that counts; else null. */
+    /** The payload, if the text is a valid value; else null. */
     static @Nullable String payload(@Nullable String text, String number, String name) {
         String rest = after('V', number, text);
         return rest != null && rest.startsWith(name) && rest.startsWith(":", name.length())
@@ -38,19 +38,19 @@ final class Entry {
                 : null;
     }
 
-    /** What stands before the payload of a value; any other text as a whole. */
+    /** The text before the payload of a value; any other text as a whole. */
     static String head(String text) {
         int name = text.startsWith("V") ? text.indexOf(':') : -1;
         int payload = name < 0 ? -1 : text.indexOf(':', name + 1);
         return payload < 0 ? text : text.substring(0, payload + 1);
     }
 
-    /** Whether the text is a claim that counts, whosesoever. */
+    /** Whether the text is a valid claim of any process. */
     static boolean isClaim(@Nullable String text, String number) {
         return after('C', number, text) != null;
     }
 
-    /** The name, if the text is one that counts; else null. */
+    /** The name, if the text is a valid one; else null. */
     static @Nullable String nameIn(@Nullable String text, String number) {
         String name = after('N', number, text);
         return name != null && isWord(name) ? name : null;
@@ -67,7 +67,7 @@ final class Entry {
         return !text.isEmpty();
     }
 
-    /** What stands behind the number, if the text is of this kind and has it. Each hit asks: nothing is put together for it. */
+    /** The text after the number, if kind and number match. Each hit calls this, so it builds no prefix to compare. */
     private static @Nullable String after(char kind, String number, @Nullable String text) {
         int colon = 1 + number.length();
         return text != null

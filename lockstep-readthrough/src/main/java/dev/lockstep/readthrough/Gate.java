@@ -3,24 +3,24 @@ package dev.lockstep.readthrough;
 import java.util.BitSet;
 import org.jspecify.annotations.Nullable;
 
-/** What a reader has to know before it believes Redis, and before others may be shown what it loads. */
+/** What a reader checks before it trusts Redis, and before it caches what it loads. */
 interface Gate {
 
-    /** What counts in Redis now; null if the database does not tell. */
+    /** Which entries in Redis are valid now; null if the database does not answer. */
     @Nullable
     GateState now();
 
     /** Which of these locks no writer holds. In doubt none. */
     BitSet free(BitSet locks);
 
-    /** Whether a near cache may show what was deleted in Redis for so long, as far as writers are concerned. */
+    /** Whether all writers wait long enough for a near cache with a lease of this length. */
     boolean allowsNear(int cache, long nanos);
 
-    /** Tells readers where this process's writers take their locks, and returns in how many nanoseconds all of them know. */
+    /** Publishes where this process's writers take their locks. Returns the nanoseconds until all readers know it. */
     default long announce() {
         return 0;
     }
 
-    /** Somebody found another history than the gate names. */
+    /** Reports that a reader or writer found another history than the gate names. */
     void notice();
 }

@@ -8,23 +8,23 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides what the gate should say: a pure function of what a process believes of it and what it sees of Redis.
+ * Decides what the gate should say: a pure function of the gate and the shards, as one process knows them.
  *
- * <p>Whatever it decides, nothing old is shown, since each change comes with a new number. But each change also empties the cache
- * for the slots in question. So a history is named
+ * <p>Whatever it decides, no reader gets an old value, since each change comes with a new number. But each change also empties
+ * the cache for the slots in question. So a history is named
  *
  * <ul>
  *   <li>at once if it continues the one that the gate names: its primary was promoted;
- *   <li>at once if the gate has said the same for a while: slots have moved to another shard, or all nodes have started anew;
- *   <li>else after {@link #PATIENCE}: somebody has just named another one, or closed the gate, and may know better than a process
- *       that still speaks to a deposed primary.
+ *   <li>at once if the gate has said the same for a while: slots have moved to another shard, or all nodes have restarted;
+ *   <li>else after {@link #PATIENCE}: another process has just named another one, or closed the gate, and may know better than
+ *       one that is still connected to a deposed primary.
  * </ul>
  *
- * <p>Whoever notices a difference writes the decision to the database, by compare and set.
+ * <p>Any process that notices a difference writes the decision to the database, by compare and set.
  */
 final class GateDecision {
 
-    /** Longer than a belief lasts, so that writers who wait for a closed gate find it closed. */
+    /** Longer than a process trusts a state, so that writers that wait for a closed gate find it closed. */
     static final long PATIENCE = Duration.ofSeconds(2).toNanos();
 
     /** More would not fit into the text of a gate: MySQL has room for 65,535 characters. */
@@ -38,16 +38,17 @@ final class GateDecision {
      * @param history of its primary
      * @param parent which history that one continues; null if none
      */
-    record Sight(SlotRange slots, String history, @Nullable String parent) {}
+    record SeenShard(
+            SlotRange slots, String history, @Nullable String parent) {}
 
     /**
      * The gate as it should be; the same if nothing is to be changed.
      *
-     * @param number a new one. Slots may share it: what counts is that none of them ever had it
+     * @param number a new one. Slots may share it: it only matters that none of them ever had it
      */
-    static GateState of(Belief belief, Collection<Sight> sights, long now, String number) {
+    static GateState of(KnownGate belief, Collection<SeenShard> sights, long now, String number) {
         GateState gate = belief.gate();
-        for (Sight sight : sights) {
+        for (SeenShard sight : sights) {
             gate = gate.changed(
                     sight.slots(),
                     old -> old.names(sight.history()) || !isDue(old, sight, belief, now)
@@ -57,13 +58,13 @@ final class GateDecision {
         return gate.statements().size() > MOST_STATEMENTS ? gate.renewed(number) : gate;
     }
 
-    private static boolean isDue(Statement old, Sight sight, Belief belief, long now) {
+    private static boolean isDue(Statement old, SeenShard sight, KnownGate belief, long now) {
         return old.names(String.valueOf(sight.parent())) || now - belief.since(old) >= PATIENCE;
     }
 
     /**
-     * The gate for writers who cannot reach the primaries of some slots: closed for all that these primaries have. The same if it
-     * is closed there already.
+     * The gate for writers that cannot reach the primaries of some slots: closed for all slots of these primaries. Unchanged if
+     * they are closed already.
      */
     static GateState away(GateState gate, Collection<Integer> slots, String number) {
         List<String> histories =

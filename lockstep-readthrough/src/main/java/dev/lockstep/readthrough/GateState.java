@@ -11,11 +11,11 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the gate says: in which history of Redis values count, and under which number, for each slot.
+ * What the gate says: in which history of Redis values are valid, and under which number, for each slot.
  *
  * <p>Its text in the database is {@code 0:NUMBER:HISTORY 5461:NUMBER:HISTORY}: each statement holds from its slot to the next
- * one's. Without a history the slots are closed: no value counts there. An empty text is a gate that nobody has changed yet, and
- * closed. Behind that come the {@linkplain Lease leases} of near caches, if there are any.
+ * one's. Without a history the slots are closed: no value is valid there. An empty text is a gate that nobody has changed yet,
+ * and closed. After the statements come the {@linkplain Lease leases} of near caches, if there are any.
  *
  * @param statements in the order of their slots; the first one begins at slot 0
  * @param leases in the order of their caches
@@ -32,7 +32,7 @@ record GateState(List<Statement> statements, List<Lease> leases) {
      *
      * @param from the first of them
      * @param number random, and given only once: values and claims with another one are void
-     * @param history where values count; empty if nowhere
+     * @param history in which values are valid; empty if in none
      */
     record Statement(int from, String number, String history) {
 
@@ -66,7 +66,6 @@ record GateState(List<Statement> statements, List<Lease> leases) {
         this(statements, List.of());
     }
 
-    /** Reads the text in the database. */
     static GateState parse(String text) {
         if (text.isBlank()) {
             return NEW;
@@ -97,7 +96,6 @@ record GateState(List<Statement> statements, List<Lease> leases) {
         return new GateState(statements, leases);
     }
 
-    /** The text for the database. */
     String text() {
         return Stream.concat(
                         statements.stream().map(Statement::text),
@@ -105,7 +103,6 @@ record GateState(List<Statement> statements, List<Lease> leases) {
                 .collect(Collectors.joining(" "));
     }
 
-    /** What it says of a slot. */
     Statement at(int slot) {
         int i = statements.size() - 1;
         while (statements.get(i).from() > slot) {
@@ -123,7 +120,7 @@ record GateState(List<Statement> statements, List<Lease> leases) {
         return i + 1 < statements.size() ? statements.get(i + 1).from() : SlotRange.ALL.last() + 1;
     }
 
-    /** What it says of some slots. */
+    /** The statements that overlap these slots. */
     List<Statement> within(SlotRange slots) {
         List<Statement> some = new ArrayList<>();
         for (int i = 0; i < statements.size(); i++) {
@@ -134,19 +131,14 @@ record GateState(List<Statement> statements, List<Lease> leases) {
         return some;
     }
 
-    /** Values of these slots count in that history, and none that there are yet. */
+    /** Names a history for these slots. The new number voids their present values. */
     GateState named(SlotRange slots, String history, String number) {
         return changed(slots, old -> new Statement(old.from(), number, history));
     }
 
-    /** No value of these slots counts. */
-    GateState closed(SlotRange slots, String number) {
-        return named(slots, "", number);
-    }
-
     /**
-     * None of the values that there are counts: the database may have forgotten what they show. So none of them is in a near cache
-     * either that anybody would wait for.
+     * Voids all values, since the database may have lost the commits that they show. Also drops the leases, since no near cache
+     * has a valid value that a writer must wait for.
      */
     GateState renewed(String number) {
         GateState renewed = changed(SlotRange.ALL, old -> new Statement(old.from(), number, old.history()));
@@ -184,12 +176,7 @@ record GateState(List<Statement> statements, List<Lease> leases) {
         return new GateState(statements, result);
     }
 
-    /** After a switchover that lost nothing, the values of one history count in the next one. */
-    GateState continued(String history, String next) {
-        return changed(SlotRange.ALL, old -> old.names(history) ? new Statement(old.from(), old.number(), next) : old);
-    }
-
-    /** Changes what is said of some slots, and of no others. */
+    /** Changes the statements for these slots only. */
     GateState changed(SlotRange slots, UnaryOperator<Statement> change) {
         List<Statement> result = new ArrayList<>();
         for (int i = 0; i < statements.size(); i++) {

@@ -1,6 +1,5 @@
 package dev.lockstep.readthrough;
 
-import dev.lockstep.readthrough.DatabaseException.Reason;
 import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
@@ -13,13 +12,13 @@ import org.jspecify.annotations.Nullable;
 /**
  * The gate as the database has it: one row, changed by compare and set.
  *
- * <p>A crash or a failover may take back commits whose values are in Redis already. So the row bears a mark of the server that wrote
- * it and of that server's start, and counts only there, until the server ends. A process that finds another mark changes the gate so
- * that nothing in Redis counts. This needs nothing but an ordinary row, which every kind of replication carries.
+ * <p>A crash or a failover may take back commits whose values are in Redis already. So the row carries a mark of the server that wrote
+ * it and of that server's start, and is valid only on that server, until it stops. A process that finds another mark changes the gate
+ * so that all entries in Redis are void. This needs nothing but an ordinary row, which every kind of replication carries.
  *
  * <p>PostgreSQL recovers from the crash of one of its processes without a new start, and H2 has no server. There the row also needs one
- * in {@code lockstep_alive}, a table that does not survive a crash. That row is written after the gate, and names the gate's version:
- * a process that still reads the version before would believe it otherwise.
+ * in {@code lockstep_alive}, a table that does not survive a crash. That row is written after the gate, and names the gate's version: a
+ * process that still reads the version before would trust it otherwise.
  */
 final class GateTable {
 
@@ -62,19 +61,16 @@ final class GateTable {
 
     /** @param own a connection in autocommit, apart from the application's transactions */
     GateRow read(Connection own) throws SQLException {
-        Snapshots.mustBeInAutocommit(own);
+        IsolationChecks.mustBeInAutocommit(own);
         try (PreparedStatement statement = own.prepareStatement(read);
                 ResultSet row = statement.executeQuery()) {
             if (!row.next()) {
-                throw new DatabaseException(
-                        Reason.TABLE_MISSING,
-                        "Table lockstep_gate has no row with the id 1. Expected the one that the migration"
-                                + " puts there. Run the migration for " + database + " again, "
-                                + database.migrationFile()
-                                + " in the jar of lockstep-readthrough: it adds what is missing.");
+                throw SqlErrors.rowsMissing(
+                        database,
+                        "Table lockstep_gate has no row with the id 1. Expected the one that the migration puts there.");
             }
             if (row.getBoolean(3)) {
-                throw Refusals.replica();
+                throw SqlErrors.replica();
             }
             long version = row.getLong(1);
             String text = row.getString(2);
@@ -91,7 +87,7 @@ final class GateTable {
             }
             return new GateRow(version, text, false);
         } catch (SQLException e) {
-            throw Refusals.explained(database, e);
+            throw SqlErrors.explained(database, e);
         }
     }
 
@@ -131,7 +127,7 @@ final class GateTable {
             return Sql.text(own, "select id from lockstep_gate where id = 1 for update skip locked")
                     .isEmpty();
         } catch (SQLException e) {
-            throw Refusals.explained(database, e);
+            throw SqlErrors.explained(database, e);
         }
     }
 
@@ -145,8 +141,8 @@ final class GateTable {
     }
 
     /**
-     * Whether it has said the same for a while, so that nobody believes in anything older. By the clock of the database, which
-     * may be set meanwhile, but not by so much.
+     * Whether the row has been unchanged for so long that no process trusts an older state. This uses the database's clock,
+     * which may be adjusted meanwhile, but not by that much.
      */
     boolean isOld(Connection own, GateRow seen) throws SQLException {
         String second = database.isMysql() ? "10 second" : "'10' second";
@@ -158,7 +154,7 @@ final class GateTable {
                 return row.getInt(1) == 1;
             }
         } catch (SQLException e) {
-            throw Refusals.explained(database, e);
+            throw SqlErrors.explained(database, e);
         }
     }
 
@@ -167,10 +163,10 @@ final class GateTable {
      *
      * @param own the connection that has {@linkplain #read read} the row
      * @param state if what was seen does not {@linkplain GateRow#counts count}, one in which every number is new
-     * @return false if somebody else was faster: read again
+     * @return false if another process was faster: read again
      */
     boolean change(Connection own, GateRow seen, String state) throws SQLException {
-        Snapshots.mustBeInAutocommit(own);
+        IsolationChecks.mustBeInAutocommit(own);
         try {
             boolean changed = write(own, seen.version(), state, now);
             if (changed && !seen.counts() && !database.isMysql()) {
@@ -179,7 +175,7 @@ final class GateTable {
             }
             return changed;
         } catch (SQLException e) {
-            throw Refusals.explained(database, e);
+            throw SqlErrors.explained(database, e);
         }
     }
 

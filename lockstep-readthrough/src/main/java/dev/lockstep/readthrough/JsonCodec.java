@@ -4,7 +4,7 @@ import tools.jackson.databind.ObjectReader;
 import tools.jackson.databind.ObjectWriter;
 import tools.jackson.databind.json.JsonMapper;
 
-/** Values as JSON. The only class that knows Jackson, so that nobody needs it who has another codec. */
+/** Values as JSON. The only class that knows Jackson, so that an application with another codec does not need it. */
 record JsonCodec<V>(ObjectWriter writer, ObjectReader reader) implements ValueCodec<V> {
 
     static <V> JsonCodec<V> of(Class<V> type) {

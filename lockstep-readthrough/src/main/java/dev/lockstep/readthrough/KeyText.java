@@ -19,11 +19,12 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a key is called in Redis, and what tells it from other keys of that name.
+ * A key's name in Redis, and a stamp that distinguishes it from other keys of that name.
  *
  * <p>The name is the key's {@code toString()}, as people and the first release know it. That text may differ for the same key, so its
- * unsteady parts are replaced: arrays, objects without a text, the order of sets and maps, the last zeros of decimals. And different
- * keys may have one text, so an entry bears a stamp of its key's structure. Such keys replace each other's entry, and never show it.
+ * unstable parts are replaced: arrays, objects without a text, the order of sets and maps, the last zeros of decimals. And different
+ * keys may have one text, so an entry carries a stamp of its key's structure. Such keys replace each other's entry, and never return
+ * it.
  *
  * @param stamp empty for a key that is nothing but its text
  * @param renamed whether writers of the first release delete this key under another name, so that its entry here would become old
@@ -53,7 +54,7 @@ record KeyText(String name, String stamp, boolean renamed) {
     }
 
     /**
-     * The text of a key.
+     * The name and the stamp of a key.
      *
      * @throws IllegalArgumentException if other processes cannot know this key by any text
      */
@@ -106,9 +107,9 @@ record KeyText(String name, String stamp, boolean renamed) {
                     ? byContent(object, text, shown ? null : around, holders)
                     : new Part(text, text, "?", false);
         }
-        boolean open = object instanceof Record || Fields.isContainer(object);
+        boolean open = object instanceof Record || ObjectFields.isContainer(object);
         List<Part> parts = new ArrayList<>();
-        for (Object one : Fields.parts(object)) {
+        for (Object one : ObjectFields.parts(object)) {
             if (open || (isSimple(one) && (hashed || text.contains(String.valueOf(one))))) {
                 parts.add(part(one, around, holders));
             }
@@ -140,7 +141,7 @@ record KeyText(String name, String stamp, boolean renamed) {
     }
 
     private static Part byContent(Object object, String text, @Nullable String around, Set<Object> holders) {
-        List<Part> parts = Fields.parts(object).stream()
+        List<Part> parts = ObjectFields.parts(object).stream()
                 .map(one -> part(one, around, holders))
                 .toList();
         boolean array = object.getClass().isArray();

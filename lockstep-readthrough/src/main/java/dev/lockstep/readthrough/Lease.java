@@ -3,16 +3,16 @@ package dev.lockstep.readthrough;
 import java.time.Duration;
 
 /**
- * What the gate says of the near caches in front of a cache: for how long they may show what was deleted in Redis.
+ * What the gate says of the near caches in front of a cache: for how long they may return what was deleted in Redis.
  *
- * <p>So long a writer waits between the deletion and his commit. Others may have other settings than his process, so the settings
- * do not tell him, but the gate does. As with its numbers, each change has a new one:
+ * <p>A writer waits this long between the deletion and its commit. Other processes may have other settings, so the writer takes the
+ * time from the gate. Each change of a lease has a new number:
  *
  * <ul>
- *   <li>A near cache shows nothing before this process has known the lease for {@link Belief#LASTS} and the lease itself. So a writer
- *       who did not know it had deleted the key a whole lease ago, and the near cache has heard of that.
- *   <li>A writer who has known it for less than {@link Belief#LASTS} waits for {@link #LONGEST}: somebody may still believe in the one
- *       before it.
+ *   <li>A near cache returns nothing until its process has known the lease for {@link KnownGate#LASTS} plus the lease itself. So a writer
+ *       that did not know it deleted the key a whole lease ago, and the invalidation has arrived.
+ *   <li>A writer that has known it for less than {@link KnownGate#LASTS} waits for {@link #LONGEST}: another process may still trust the
+ *       previous lease.
  * </ul>
  *
  * @param cache the lock of the cache; those that share one share its lease
@@ -26,8 +26,8 @@ record Lease(int cache, String number, int millis) {
     static final String PREFIX = "near";
 
     /**
-     * Not of a cache: while the gate has it, no process of the first release uses the gate, so that {@linkplain KeyText#renamed renamed}
-     * keys may be kept. Such a process removes all leases when it starts on these tables.
+     * A marker in the form of a lease: while the gate has it, no process of the first release uses the gate, so that
+     * {@linkplain KeyText#renamed renamed} keys may be kept. Such a process removes all leases when it starts on these tables.
      */
     static final Lease NO_FIRST_RELEASE = new Lease(9998, "2", 0);
 

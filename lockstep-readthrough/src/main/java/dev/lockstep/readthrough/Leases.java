@@ -8,9 +8,9 @@ import java.util.function.Supplier;
 /**
  * What this process wants the gate to say of near caches.
  *
- * <p>Who makes a cache puts there what he needs, also if that is nothing; who needs more puts it back. At the end a process takes away
- * what it has put. So a lease stays for as long as somebody needs it, or until the cache is made the next time if its process was
- * killed.
+ * <p>A process that creates a cache writes the lease that it needs, even if that is 0. A process that needs a longer one restores it.
+ * On close a process removes its own leases. So a lease stays while any process needs it or, if its process was killed, until the
+ * cache is next created.
  */
 final class Leases {
 
@@ -18,7 +18,7 @@ final class Leases {
     private final Map<Integer, Integer> needed = new ConcurrentHashMap<>();
     private final Set<String> mine = ConcurrentHashMap.newKeySet();
 
-    /** @param numbers gives words that nobody was ever given */
+    /** @param numbers supplies words that are unique among all processes */
     Leases(Supplier<String> numbers) {
         this.numbers = numbers;
     }
@@ -52,7 +52,7 @@ final class Leases {
         return next;
     }
 
-    /** Whether there may be something to take away. */
+    /** Whether this process has never written a lease. */
     boolean isEmpty() {
         return mine.isEmpty();
     }

@@ -19,11 +19,11 @@ import javax.sql.DataSource;
  */
 final class Loads<K, V> {
 
-    /** How many connections to a demoted primary one load ends, before it makes do with one. */
+    /** How many connections to a demoted primary one load ends, before it uses one anyway. */
     private static final int MOST_TRIES = 32;
 
     /**
-     * @param payload of one key, or those of many
+     * @param payload that of one key, or those of many
      * @param mayBeKept false if another server than the primary has answered
      * @param nanos how long the loader took
      */
@@ -39,17 +39,17 @@ final class Loads<K, V> {
     private final Loader<K, V> loader;
     private final ValueCodec<V> codec;
     private final Agreement agreement;
-    private final Origins origins;
+    private final ConnectionChecks checks;
     private final LongSupplier clock;
     private final ConcurrentMap<K, Running> running = new ConcurrentHashMap<>();
     final LongAdder count = new LongAdder();
 
-    Loads(DataSource source, Loader<K, V> loader, CacheSpec<V> spec, Origins origins, LongSupplier clock) {
+    Loads(DataSource source, Loader<K, V> loader, CacheSpec<V> spec, ConnectionChecks checks, LongSupplier clock) {
         this.source = source;
         this.loader = loader;
         codec = spec.codec();
         agreement = spec.agreement();
-        this.origins = origins;
+        this.checks = checks;
         this.clock = clock;
     }
 
@@ -93,7 +93,7 @@ final class Loads<K, V> {
         return other != null && other.began - after <= 0;
     }
 
-    /** Loads as a caller without a cache would: at once, and for nobody else. */
+    /** Loads as a caller without a cache would: at once, and without sharing the result. */
     Loaded<String> loadDirectly(K key) {
         return loadNow(key, true);
     }
@@ -132,12 +132,12 @@ final class Loads<K, V> {
                     connection.setAutoCommit(true);
                 }
                 try {
-                    Primary.Route route = origins.lead(connection, agreement, hurried);
-                    if (route != Primary.Route.DEMOTED || tries == MOST_TRIES) {
+                    DatabasePrimary.Route route = checks.lead(connection, agreement, hurried);
+                    if (route != DatabasePrimary.Route.DEMOTED || tries == MOST_TRIES) {
                         long began = clock.getAsLong();
                         T payload = work.run(connection);
                         return new Loaded<>(
-                                payload, route == Primary.Route.PRIMARY && !hurried, clock.getAsLong() - began);
+                                payload, route == DatabasePrimary.Route.PRIMARY && !hurried, clock.getAsLong() - began);
                     }
                     Sql.discard(connection);
                 } finally {

@@ -24,12 +24,12 @@ final class LockBudget {
     /** The locks that a connection may still hold: JDBC does not say when a transaction ends. */
     private final Map<Connection, BitSet> taken = Sql.byConnection();
 
-    /** @param free says which locks no transaction holds */
+    /** @param free returns the locks that no transaction holds */
     LockBudget(UnaryOperator<BitSet> free) {
         this.free = free;
     }
 
-    /** The lock of a cache: a key of another cache must not take it, since nothing of this one could be filled. */
+    /** Reserves the lock of a cache. A key of another cache must not take it, or this cache could not be filled. */
     void reserve(int lock) {
         ofCaches.add(lock);
     }
@@ -54,7 +54,7 @@ final class LockBudget {
         return chosen;
     }
 
-    /** Spares a large transaction the question for all its locks with each further call. */
+    /** Saves a large transaction from querying all its locks with each further call. */
     private boolean stillHolds(BitSet held, int cache) {
         if (held.get(cache)) {
             BitSet one = new BitSet();

@@ -13,17 +13,17 @@ import java.util.zip.CRC32;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The locks of the database that tell who is changing what lies behind a key.
+ * The locks in the database that show which keys a writer is changing.
  *
- * <p>A writer holds the locks of his keys from before he deletes them in Redis until his transaction has ended, however it
- * ends: the database sees to that. A reader who wants to fill a key asks, before he loads, whether its lock is free. If it
- * is, all commits of those who deleted the key before are visible to his next statement. That the databases keep this order
- * is what LockOrderIT tests.
+ * <p>A writer holds the locks of its keys from before it deletes them in Redis until its transaction ends, in whatever way:
+ * the database ensures that. A reader that wants to fill a key checks before its load whether the lock is free. If it is,
+ * its next statement sees the commits of all writers that deleted the key before. LockOrderIT tests that the databases keep
+ * this order.
  *
  * <p>There are 1,024 locks, chosen by a hash of the key as it is in Redis. Keys that share one cost a fill now and then,
- * nothing else. Writers share them (but for H2, which has no such locks) and so never wait for one another, in whatever
- * order they take them. A question does not wait, except briefly on MariaDB, which may then end it to break a deadlock.
- * {@link LockBudget} limits how many a transaction takes.
+ * nothing else. Writers take shared locks (except in H2, which has none) and so never wait for one another, in whatever
+ * order they take them. A reader's check does not wait, except briefly on MariaDB, which may then end it to break a
+ * deadlock. {@link LockBudget} limits how many a transaction takes.
  *
  * <p>Savepoints: PostgreSQL ends a lock at a rollback to an earlier savepoint. So the locks are taken at the end of the
  * outermost transaction. On H2 in one call, after all changes, or writers may find themselves in a deadlock.
@@ -73,8 +73,8 @@ final class Locks {
                         + " when pg_try_advisory_lock(" + FAMILY + ", id) then pg_advisory_unlock(" + FAMILY + ", id)"
                         + " else false end";
             case MYSQL -> "select id, " + onlyReads + " from " + table + " where id in (:ids) for update skip locked";
-            // Skipping is a short wait there. A writer might find himself in a deadlock with who holds one lock
-            // meanwhile, and would fail. So each is let go before the next. Mode ORACLE has loops of its own.
+            // Skipping is a short wait there. A writer could deadlock with a reader that holds one lock
+            // meanwhile, and would fail. So each is released before the next. Mode ORACLE has loops of its own.
             case MARIADB ->
                 "set statement sql_mode = '' for execute immediate '"
                         + ("begin not atomic for one in (select id from " + table + " where id in (:ids)) do"
@@ -100,13 +100,13 @@ final class Locks {
 
     /** @param question the end of a select that PostgreSQL runs after it has taken the locks: the server, and the answer. Others ignore it */
     Held hold(Connection transaction, BitSet locks, String question) throws SQLException {
-        Snapshots.mustBeInTransaction(transaction);
+        IsolationChecks.mustBeInTransaction(transaction);
         try {
             return database == Database.POSTGRESQL
                     ? holdAdvisory(transaction, locks, question)
                     : holdRows(transaction, locks);
         } catch (SQLException e) {
-            throw Refusals.explained(database, e);
+            throw SqlErrors.explained(database, e);
         }
     }
 
@@ -167,7 +167,7 @@ final class Locks {
 
     private static void mustAcceptWrites(ResultSet row) throws SQLException {
         if (row.getBoolean(1)) {
-            throw Refusals.replica();
+            throw SqlErrors.replica();
         }
     }
 
@@ -176,8 +176,8 @@ final class Locks {
     }
 
     /**
-     * For readers: those of these locks that no writer holds. One statement, or none. Two questions at the same time may each
-     * be told that a lock is not free.
+     * For readers: those of these locks that no writer holds. One statement, or none. Two concurrent checks may both find a
+     * lock taken.
      *
      * @param own a connection in autocommit
      */
@@ -185,7 +185,7 @@ final class Locks {
         if (locks.isEmpty()) {
             return new BitSet();
         }
-        Snapshots.mustBeInAutocommit(own);
+        IsolationChecks.mustBeInAutocommit(own);
         String ids = ids(locks);
         try {
             if (database == Database.POSTGRESQL) {
@@ -200,7 +200,7 @@ final class Locks {
                 return answer(statement);
             }
         } catch (SQLException e) {
-            throw Refusals.explained(database, e);
+            throw SqlErrors.explained(database, e);
         }
     }
 
@@ -209,7 +209,7 @@ final class Locks {
         for (ResultSet rows = statement.getResultSet(); rows != null; rows = next(statement)) {
             while (rows.next()) {
                 if (rows.getBoolean(2)) {
-                    throw Refusals.replica();
+                    throw SqlErrors.replica();
                 }
                 answered.set(rows.getInt(1));
             }
@@ -221,7 +221,7 @@ final class Locks {
         return statement.getMoreResults() ? statement.getResultSet() : null;
     }
 
-    /** Once for each database: a row that is missing looks locked for ever to those who ask, so that nothing would be kept. */
+    /** Checks that no row is missing: readers would take it for a held lock, and cache nothing. */
     void mustBeThere(Connection own) throws SQLException {
         if (database == Database.POSTGRESQL) {
             return; // its locks need no rows
@@ -234,35 +234,33 @@ final class Locks {
                 throw incomplete(COUNT - row.getInt(1) + " of " + COUNT + " rows");
             }
         } catch (SQLException e) {
-            throw Refusals.explained(database, e);
+            throw SqlErrors.explained(database, e);
         }
         mayBeAsked(own);
     }
 
-    /** If that is refused for good, every lock looks locked for ever, too. */
+    /** If the database always refuses the readers' query, every lock looks locked forever, too. */
     private void mayBeAsked(Connection own) throws SQLException {
         try {
             free(own, BitSet.valueOf(new long[] {1}));
         } catch (SQLException e) {
             String state = e.getSQLState();
-            // What has no state comes from the pool, such as from a filter that does not know the statement.
+            // An error without an SQL state comes from the pool, such as a filter that rejects the statement.
             if (e instanceof DatabaseException || (state != null && !state.startsWith("42"))) {
                 throw e;
             }
             throw new DatabaseException(
                     Reason.OTHER,
-                    "The database refuses the query that looks for the locks of writers: " + Refusals.said(e)
+                    "The database refuses the query that looks for the locks of writers: " + SqlErrors.said(e)
                             + " Expected an answer, without which nothing can be kept. Let the connection pool's filters pass it.",
                     e);
         }
     }
 
     private DatabaseException incomplete(String missing) {
-        return new DatabaseException(
-                Reason.TABLE_MISSING,
+        return SqlErrors.rowsMissing(
+                database,
                 "Table lockstep_lock lacks " + missing + ". Expected the ids 0 to " + (COUNT - 1)
-                        + ", each of which is a lock. Run the migration for " + database + " again, "
-                        + database.migrationFile()
-                        + " in the jar of lockstep-readthrough: it adds what is missing.");
+                        + ", each of which is a lock.");
     }
 }

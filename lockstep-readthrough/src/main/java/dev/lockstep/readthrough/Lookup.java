@@ -3,7 +3,7 @@ package dev.lockstep.readthrough;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What a cache has of a key, for a caller who loads by himself what is missing.
+ * The result of looking up a key, for a caller that loads missing values itself.
  *
  * <pre>{@code
  * try (Lookup<Product> lookup = products.lookUp(17)) {
@@ -16,8 +16,8 @@ import org.jspecify.annotations.Nullable;
  * }
  * }</pre>
  *
- * <p>Others who look for the same key meanwhile wait until this is filled or closed, for as long as the cache's {@link
- * CacheSpec#waitForOthers} says. One thread uses it at a time.
+ * <p>Other callers that look up the same key meanwhile wait until this is filled or closed, for as long as the cache's
+ * {@link CacheSpec#waitForOthers} says. One thread uses it at a time.
  *
  * @param <V> value type
  */
@@ -26,7 +26,7 @@ public final class Lookup<V> implements AutoCloseable {
     /** The right to fill a key. */
     interface Claim {
 
-        /** Whether there is one: somebody else may load the value, or change it. */
+        /** False if another caller is loading or changing the value. */
         boolean holds();
 
         void loaded(String payload);
@@ -64,14 +64,14 @@ public final class Lookup<V> implements AutoCloseable {
         return value;
     }
 
-    /** Whether the cache takes what is loaded now. If not, load it nevertheless, and do not keep it. */
+    /** Whether the cache would accept a value that is loaded now. If not, the caller still loads it, but it is not kept. */
     public boolean mayFill() {
         Claim mine = claim;
         return mine != null && mine.holds();
     }
 
     /**
-     * Keeps what was loaded, unless somebody has changed the key since it was looked up. Nobody waits for it.
+     * Keeps what was loaded, unless a writer has changed the key since the lookup. Does not wait for Redis.
      *
      * @param loaded must be what is committed, by a load that began after the key was looked up; null if there is nothing
      */

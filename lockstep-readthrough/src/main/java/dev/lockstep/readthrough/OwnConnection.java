@@ -36,7 +36,7 @@ final class OwnConnection implements AutoCloseable {
         this.source = source;
     }
 
-    /** Opens it if it is missing, and says whether it was. Waits for as long as its source does. */
+    /** Opens the connection if it is missing, and returns whether it did. Waits as long as the DataSource does. */
     boolean open() throws SQLException {
         if (connection != null) {
             return false;
@@ -96,7 +96,7 @@ final class OwnConnection implements AutoCloseable {
         }
     }
 
-    /** Ends it for good, since it leads to the wrong server. */
+    /** Aborts the connection, since it leads to the wrong server. */
     void discard() {
         use.lock();
         try {
@@ -110,7 +110,7 @@ final class OwnConnection implements AutoCloseable {
         }
     }
 
-    /** Gives it back as it was, since it may come out of a pool. */
+    /** Restores the connection's settings and closes it, since it may come from a pool. */
     private void release() {
         try (Connection own = connection) {
             if (own != null) {

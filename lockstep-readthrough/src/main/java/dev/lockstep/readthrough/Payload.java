@@ -4,13 +4,13 @@ import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the text of a value says after its number and name: {@code =} and the value's bytes, or {@code -} for no value.
+ * The part of a value's text after its number and name: {@code =} and the value's bytes, or {@code -} for no value.
  *
- * <p>Before that may stand when the value is to be refreshed, {@code @TIME}, and who does that, {@code @TIME:MARK}. The time is a
- * hint, in milliseconds since 1970 to the base 36: the clocks of processes differ.
+ * <p>A prefix may say when to refresh the value, {@code @TIME}, and which reader is doing so, {@code @TIME:MARK}. The time is in
+ * milliseconds since 1970, in base 36. It is only a hint, since the clocks of processes differ.
  *
- * <p>Behind the mark may stand a stamp, {@code @TIME:MARK~KEY.SHAPE}, in which each part may be empty: for which {@linkplain KeyText
- * key} the value was loaded, and its {@link Shape}. The first release skips it as a part of the mark.
+ * <p>A stamp may follow the mark, {@code @TIME:MARK~KEY.SHAPE}, in which each part may be empty: for which {@linkplain KeyText key}
+ * the value was loaded, and its {@link ValueShape}. The first release skips it as a part of the mark.
  */
 final class Payload {
 
@@ -22,7 +22,7 @@ final class Payload {
         return value == null ? ABSENT : "=" + new String(codec.encode(value), StandardCharsets.ISO_8859_1);
     }
 
-    /** What is kept of a payload that was just loaded. */
+    /** Adds the stamp to a payload that was just loaded. */
     static String stamped(String payload, String key, @Nullable Object decoded) {
         String stamp = stamp(key, decoded);
         return stamp.isEmpty() ? payload : "@:" + stamp + payload;
@@ -50,7 +50,7 @@ final class Payload {
     }
 
     private static String stamp(String key, @Nullable Object value) {
-        long shape = value == null ? 0 : Shape.of(value);
+        long shape = value == null ? 0 : ValueShape.of(value);
         return key.isEmpty() && shape == 0 ? "" : "~" + key + "." + Long.toString(shape, Character.MAX_RADIX);
     }
 
@@ -64,7 +64,7 @@ final class Payload {
         return payload.startsWith(ABSENT, start(payload));
     }
 
-    /** Whatever the codec throws if it has not written this. */
+    /** Decodes the value. Throws whatever the codec throws for bytes that it did not write. */
     static <V> @Nullable V value(String payload, ValueCodec<V> codec) {
         int start = start(payload);
         if (payload.startsWith(ABSENT, start)) {
@@ -81,7 +81,7 @@ final class Payload {
         return marked(payload, time, "");
     }
 
-    /** The same value, while somebody refreshes it; should he not come to an end, others may from then on. */
+    /** The same value with the mark of the reader that refreshes it. If that one does not finish, others may from then on. */
     static String marked(String payload, long time, String mark) {
         String more = mark + stampIn(payload);
         return "@" + Long.toString(time, Character.MAX_RADIX) + (more.isEmpty() ? "" : ":" + more)
@@ -103,7 +103,6 @@ final class Payload {
         }
     }
 
-    /** Where the value begins. */
     private static int start(String payload) {
         int start = 0;
         if (payload.startsWith("@")) {

@@ -6,15 +6,17 @@ import java.util.function.LongSupplier;
 /** Notices when a cache costs its readers more than it saves: logs why, and opens the {@link Bypass}. */
 final class ReadCosts {
 
-    private final Parts<?, ?> parts;
+    private final Cells cells;
     private final CacheSpec<?> spec;
     private final LongSupplier clock;
+    private final Warnings warnings;
     private final Bypass bypass = new Bypass();
 
-    ReadCosts(Parts<?, ?> parts) {
-        this.parts = parts;
-        spec = parts.spec();
-        clock = parts.sources().clock();
+    ReadCosts(Cells cells, CacheSpec<?> spec, LongSupplier clock, Warnings warnings) {
+        this.cells = cells;
+        this.spec = spec;
+        this.clock = clock;
+        this.warnings = warnings;
     }
 
     boolean goesPast(KeyText key) {
@@ -24,11 +26,10 @@ final class ReadCosts {
     /** A read has ended; see {@link Bypass#read}. */
     void read(KeyText key, long began, boolean missed, long loadNanos) {
         if (spec.mayBypass() && bypass.read(key.name(), began, clock.getAsLong(), missed, loadNanos)) {
-            parts.warnings()
-                    .once(
-                            "A key of the cache {} is changed or missed so often that the database"
-                                    + " answers sooner. Such keys bypass the cache while that lasts",
-                            parts.cells());
+            warnings.once(
+                    "A key of the cache {} is changed or missed so often that the database"
+                            + " answers sooner. Such keys bypass the cache while that lasts",
+                    cells);
         }
     }
 
@@ -38,25 +39,23 @@ final class ReadCosts {
         if (millis <= spec.longestLoadMillis()) {
             return false;
         }
-        parts.warnings()
-                .once(
-                        "A value of the cache {} took {} ms to load, and is not kept: longestLoad is {} ms. Raise it, or make the"
-                                + " load quicker",
-                        parts.cells(),
-                        millis,
-                        spec.longestLoadMillis());
+        warnings.once(
+                "A value of the cache {} took {} ms to load, and is not kept: longestLoad is {} ms. Raise it, or make the"
+                        + " load quicker",
+                cells,
+                millis,
+                spec.longestLoadMillis());
         bypass.open(key.name(), clock.getAsLong(), Math.max(Bypass.SHORTEST, 5 * loadNanos));
         return true;
     }
 
     void waitedInVain() {
         if (spec.patienceNanos() > 0) {
-            parts.warnings()
-                    .once(
-                            "A read of the cache {} waited {} ms for another caller's load, and now loads by itself. If loads take"
-                                    + " longer than that, raise waitForOthers",
-                            parts.cells(),
-                            TimeUnit.NANOSECONDS.toMillis(spec.patienceNanos()));
+            warnings.once(
+                    "A read of the cache {} waited {} ms for another caller's load, and now loads by itself. If loads take"
+                            + " longer than that, raise waitForOthers",
+                    cells,
+                    TimeUnit.NANOSECONDS.toMillis(spec.patienceNanos()));
         }
     }
 }

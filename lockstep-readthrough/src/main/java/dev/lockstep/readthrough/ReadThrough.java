@@ -27,8 +27,8 @@ import org.jspecify.annotations.Nullable;
  * }
  * }</pre>
  *
- * <p>How far the two agree is chosen by {@link Agreement}. Whatever others do to the keys in Redis, reads are right: they may
- * delete them at any time, and what they write there is ignored.
+ * <p>How far the two agree is chosen by {@link Agreement}. Reads stay correct whatever other programs do to the keys in
+ * Redis: they may delete them at any time, and the cache ignores what they write there.
  *
  * <p>Thread-safe. Needs no closing.
  *
@@ -37,37 +37,38 @@ import org.jspecify.annotations.Nullable;
  */
 public final class ReadThrough<K, V> {
 
-    /** How long a deletion is begun anew. Each time waits out a failover. */
+    /** How long a deletion is retried. Each attempt waits out a failover. */
     private static final long REPEATED = TimeUnit.SECONDS.toNanos(5);
 
-    private final Agreement agreement;
     private final Cells cells;
     private final Reads<K, V> reads;
     private final Loads<K, V> loads;
     private final LongSupplier clock;
     private final Warnings warnings;
     private final Refreshes<K, V> refreshes;
-    private final @Nullable Near<K, V> near;
+    private final @Nullable NearValues<K, V> near;
     private final View<String, String> redis;
     private final @Nullable Writer writer;
     private final LongAdder changes = new LongAdder();
 
     /**
      * @param near null if nothing is kept in this JVM
-     * @param writer null if it does nothing before a commit
+     * @param writer null if the cache is soon-equal
      */
     ReadThrough(
-            Parts<K, V> parts,
+            Cells cells,
             Reads<K, V> reads,
+            Loads<K, V> loads,
             Refreshes<K, V> refreshes,
-            @Nullable Near<K, V> near,
+            @Nullable NearValues<K, V> near,
+            @Nullable Writer writer,
             View<String, String> redis,
-            @Nullable Writer writer) {
-        agreement = parts.spec().agreement();
-        cells = parts.cells();
-        loads = parts.loads();
-        clock = parts.sources().clock();
-        warnings = parts.warnings();
+            LongSupplier clock,
+            Warnings warnings) {
+        this.cells = cells;
+        this.loads = loads;
+        this.clock = clock;
+        this.warnings = warnings;
         this.reads = reads;
         this.refreshes = refreshes;
         this.near = near;
@@ -83,23 +84,23 @@ public final class ReadThrough<K, V> {
      * @throws LoadException if it has to be loaded, and the database or the loader fails
      */
     public @Nullable V get(K key) {
-        NearText<V> found = near == null ? null : near.find(key);
+        NearEntry<V> found = near == null ? null : near.find(key);
         return found == null ? reads.get(key) : found.value();
     }
 
     /**
-     * Looks a key up for a caller who loads by himself what is missing, and may then fill it. Close it if he does not.
+     * Looks a key up for a caller that loads a missing value itself. The caller must fill or close the result.
      *
-     * <p>Waits like {@link #get} while somebody else loads the value.
+     * <p>Waits like {@link #get} while another caller loads the value.
      */
     public Lookup<V> lookUp(K key) {
-        NearText<V> found = near == null ? null : near.find(key);
+        NearEntry<V> found = near == null ? null : near.find(key);
         return found == null ? reads.claim(key) : Lookup.found(found.value());
     }
 
-    /** As {@link #lookUp}, for a caller who will not fill what is missing. Waits for nobody. */
+    /** As {@link #lookUp}, for a caller that will not fill a missing value. Does not wait for other loads. */
     public Lookup<V> peek(K key) {
-        NearText<V> found = near == null ? null : near.find(key);
+        NearEntry<V> found = near == null ? null : near.find(key);
         return found == null ? reads.peek(key) : Lookup.found(found.value());
     }
 
@@ -109,8 +110,8 @@ public final class ReadThrough<K, V> {
     }
 
     /**
-     * Says what a transaction changes: the last thing before its commit. Afterwards nobody gets an older value, whether the
-     * transaction commits, rolls back, or ends with this process.
+     * Reports the keys that a transaction changes, as the last step before its commit. Afterwards no reader gets an older
+     * value, whether the transaction commits, rolls back, or ends with this process.
      *
      * <p>While Redis is away it waits for about 2 seconds, and then goes on without it. Other writers do not wait for this one.
      *
@@ -137,7 +138,7 @@ public final class ReadThrough<K, V> {
 
     private void changing(Connection transaction, List<Cell> changed, String instead) throws SQLException {
         if (writer == null) {
-            throw new IllegalStateException("The cache " + cells + " is " + agreement.id()
+            throw new IllegalStateException("The cache " + cells + " is " + Agreement.SOON_EQUAL.id()
                     + ", so that nothing can be done for it before a commit. Call " + instead
                     + " after the commit, or make the cache never-older");
         }
@@ -145,9 +146,9 @@ public final class ReadThrough<K, V> {
     }
 
     /**
-     * Says what a transaction has changed, after its commit: all that a cache needs that is {@link Agreement#SOON_EQUAL}. For any
-     * cache, it helps after changes that were made past the application. A cache that is never older logs a warning the first
-     * time, since the caller may have meant {@link #changing}; {@link Changes#afterwards} logs none.
+     * Reports the keys that a transaction has changed, after its commit. That is all that {@link Agreement#SOON_EQUAL} needs. For
+     * any cache, it helps after changes that were made outside the application. A cache that is never older logs a warning the
+     * first time, since the caller may have meant {@link #changing}; {@link Changes#afterwards} logs none.
      *
      * @throws io.lettuce.core.RedisException if Redis cannot be reached: then older values may stay until they expire
      */
@@ -180,11 +181,11 @@ public final class ReadThrough<K, V> {
             if (near != null) {
                 near.forget(changed);
             }
-            LockSupport.parkNanos(Names.remembered(changed));
+            LockSupport.parkNanos(RecentNames.remembered(changed));
         }
     }
 
-    /** To delete twice does no harm, so a primary that dies meanwhile is no failure. */
+    /** Deleting twice is harmless, so a primary that dies meanwhile is no failure. */
     private void deleteSurely(String[] keys) {
         long until = clock.getAsLong() + REPEATED;
         while (true) {
@@ -199,7 +200,7 @@ public final class ReadThrough<K, V> {
         }
     }
 
-    /** What has become of its reads and writes. */
+    /** The counters of this cache's reads and writes. */
     public ReadThroughStats stats() {
         long nearHits = near == null ? 0 : near.hits.sum();
         return new ReadThroughStats(
@@ -216,7 +217,7 @@ public final class ReadThrough<K, V> {
         return cells;
     }
 
-    /** Null if it does nothing before a commit. */
+    /** Null if the cache is soon-equal. */
     @Nullable
     Writer writer() {
         return writer;
@@ -226,13 +227,13 @@ public final class ReadThrough<K, V> {
         changes.increment();
     }
 
-    /** The name that people know. */
     String name() {
         return cells.toString();
     }
 
     @Override
     public String toString() {
+        Agreement agreement = writer == null ? Agreement.SOON_EQUAL : Agreement.NEVER_OLDER;
         return "ReadThrough[" + cells + ", " + agreement.id() + "]";
     }
 }

@@ -18,10 +18,10 @@ import java.util.function.ToLongFunction;
  * <tr><td>{@code lockstep.readthrough.hits}</td><td>reads that were answered from a cache; {@code from} says which, {@code near} or
  *     {@code redis}</td></tr>
  * <tr><td>{@code lockstep.readthrough.loads}</td><td>keys that the database was asked for</td></tr>
- * <tr><td>{@code lockstep.readthrough.refreshes}</td><td>those of them that were loaded anew before they expired</td></tr>
+ * <tr><td>{@code lockstep.readthrough.refreshes}</td><td>those of them that were reloaded before they expired</td></tr>
  * <tr><td>{@code lockstep.readthrough.unfilled}</td><td>reads whose value was loaded and not put into Redis</td></tr>
- * <tr><td>{@code lockstep.readthrough.waits}</td><td>reads that waited for somebody else to load the same value</td></tr>
- * <tr><td>{@code lockstep.readthrough.changes}</td><td>transactions whose changes were told</td></tr>
+ * <tr><td>{@code lockstep.readthrough.waits}</td><td>reads that waited for another caller to load the same value</td></tr>
+ * <tr><td>{@code lockstep.readthrough.changes}</td><td>transactions whose changes were reported</td></tr>
  * </table>
  *
  * <p>Needs {@code io.micrometer:micrometer-core}, which this library does not bring along. Thread-safe.
@@ -36,7 +36,7 @@ public final class ReadThroughMeters implements MeterBinder {
         this.stats = stats;
     }
 
-    /** Those of this cache. */
+    /** The meters of this cache. */
     public static ReadThroughMeters of(ReadThrough<?, ?> cache) {
         return new ReadThroughMeters(cache.name(), cache::stats);
     }
@@ -57,7 +57,7 @@ public final class ReadThroughMeters implements MeterBinder {
     }
 
     private FunctionCounter.Builder<?> counter(String name, ToLongFunction<ReadThroughStats> value) {
-        // The registry forgets what it is given second, unless somebody else remembers it: so the function does.
+        // The registry holds its second argument weakly, so the function keeps it alive.
         return FunctionCounter.builder("lockstep.readthrough." + name, stats, any -> value.applyAsLong(stats.get()))
                 .tag("cache", cache);
     }

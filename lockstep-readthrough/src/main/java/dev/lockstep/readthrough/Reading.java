@@ -4,17 +4,17 @@ import dev.lockstep.readthrough.GateState.Statement;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A read of one key: {@link #next} says what to do, {@code told} takes the answer. It decides only; who drives it has the
+ * A read of one key: {@link #next} says what to do, {@code after} takes the result. This record only decides; {@link Reads} has the
  * connections.
  *
- * <p>Why nothing old is ever filled: a value is filled only by who has laid a claim at the key, and has asked the database
- * <em>after that</em>, and <em>before</em> the load, whether a writer is under way. A writer takes his lock before he deletes the
- * key, and has it until his commit is visible. So if the load missed a commit, either the lock was seen, or the deletion came after
- * the claim and has removed it. The same holds for the name of the cache, which a writer deletes who clears it.
+ * <p>Why no old value is ever filled: a reader fills a key only if it has set a claim there, and has checked the locks <em>after
+ * that</em> and <em>before</em> its load. A writer takes its lock before it deletes the key, and holds it until its commit is
+ * visible. So if the load missed a commit, either the reader saw the lock, or the deletion came after the claim and removed it. The
+ * same holds for the cache's name, which a writer deletes to clear the cache.
  *
- * <p>Who {@linkplain #refresh refreshes} a value while others go on to get it has no claim. So he puts a mark of his own into the
- * value, then loads, and replaces only what has his mark. He need not ask for the locks: a value that counts is never there while a
- * writer is under way who has deleted the key. If one deletes it later, the mark is gone.
+ * <p>A reader that {@linkplain #refresh refreshes} a value has no claim, since others still read the value. It puts its own mark
+ * into the value, loads, and replaces only a value with that mark. It need not check the locks: no valid value exists while a
+ * writer that has deleted the key is running, and a later deletion removes the mark.
  *
  * @param key what the gate says of the key's slot
  * @param cache what it says of the slot where the cache's name is
@@ -34,7 +34,7 @@ record Reading(
 
     enum Step {
         /**
-         * Lay the claim if nothing is at the key, else get what is there ({@code SET key text NX GET}). Get the name of the cache,
+         * Set the claim if nothing is at the key, else get what is there ({@code SET key text NX GET}). Get the name of the cache,
          * too; both at the same time, in any order.
          */
         LOOK,
@@ -52,16 +52,13 @@ record Reading(
         FILL,
         /** The payload is the value. */
         SHOW,
-        /** Somebody else is loading the value. Begin anew in a moment, or load and do not fill. */
+        /** Another reader is loading the value. Start again shortly, or load and do not fill. */
         AWAIT,
-        /**
-         * Load, and do not fill. If {@link #text}, the claim, is at the key, take it away, so that others can fill. Who refreshes has
-         * nothing more to do.
-         */
+        /** Load, and do not fill. Remove the claim, {@link #text}, so that others can fill. A refresh ends here. */
         LEAVE
     }
 
-    /** Begins a read by a gate in which this process believes now. */
+    /** Begins a read with a state of the gate that this process trusts now. */
     static Reading of(GateState gate, int slotOfKey, int slotOfCache, String id) {
         Statement key = gate.at(slotOfKey);
         Statement cache = gate.at(slotOfCache);
@@ -85,7 +82,7 @@ record Reading(
     }
 
     /** The answer to {@link Step#LOOK}. Nothing at the key means that the claim is there now. */
-    Reading told(Seen key, Seen cache) {
+    Reading after(SeenEntry key, SeenEntry cache) {
         if (!this.key.names(key.history()) || !this.cache.names(cache.history())) {
             return then(Step.LEAVE, null, null);
         }
@@ -93,9 +90,9 @@ record Reading(
     }
 
     /**
-     * After {@link Step#SHOW}, for who loads the value anew before it expires.
+     * After {@link Step#SHOW}, for a reader that reloads the value before it expires.
      *
-     * @param until when others may do so if this one has not come to an end
+     * @param until when others may do so if this one has not finished
      */
     Reading refresh(long until) {
         String marked = Payload.marked(String.valueOf(payload), until, id);
@@ -103,7 +100,7 @@ record Reading(
     }
 
     /** The answer to {@link Step#NAME}, {@link Step#TAKE_OVER} and {@link Step#MARK}: what is there afterwards, replaced or not. */
-    Reading told(Seen now) {
+    Reading after(SeenEntry now) {
         boolean named = next == Step.NAME;
         if (!(named ? cache : key).names(now.history())) {
             return then(Step.LEAVE, null, null);
@@ -114,18 +111,18 @@ record Reading(
         return named ? found(atKey, now.text()) : found(now.text(), atCache);
     }
 
-    /** After {@link Step#SHOW}, if the value is of no use to this reader: it is replaced like any text that does not count. */
+    /** After {@link Step#SHOW}, if the value is of no use to this reader: it is replaced like any invalid text. */
     Reading unusable() {
         return then(Step.TAKE_OVER, atKey, atCache);
     }
 
     /** The answer to {@link Step#ASK}. In doubt the locks are not free. */
-    Reading told(boolean free) {
+    Reading after(boolean free) {
         return free ? then(Step.LOAD, atKey, atCache) : then(Step.LEAVE, null, null);
     }
 
     /** The answer to {@link Step#LOAD}. */
-    Reading told(String loaded) {
+    Reading after(String loaded) {
         return new Reading(Step.FILL, key, cache, id, atKey, atCache, loaded);
     }
 
@@ -149,7 +146,7 @@ record Reading(
         return new Reading(step, key, cache, id, atKey, atCache, null);
     }
 
-    /** Its own, whether it is at the key or not. */
+    /** This read's claim, whether it is at the key or not. */
     String claim() {
         return Entry.claim(key.number(), id);
     }

@@ -18,36 +18,35 @@ import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Carries out {@link Reading}, for many keys at once: what Redis is asked for all of them goes out together, and so do the
- * question for the locks and the load.
+ * Carries out {@link Reading}, for many keys at once: their Redis commands go out together, and they share one check of
+ * the locks and one load.
  */
 final class Reads<K, V> {
 
     private static final long FIRST_PAUSE = TimeUnit.MILLISECONDS.toNanos(1);
     private static final long LONGEST_PAUSE = TimeUnit.MILLISECONDS.toNanos(10);
 
-    /** Longer than a year: names live for as long as anybody uses a cache, and go if nobody does. */
+    /** Longer than a year: names live for as long as a cache is in use, and expire afterwards. */
     private static final long NAME_MILLIS = TimeUnit.DAYS.toMillis(400);
 
     private final Cells cells;
     private final CacheSpec<V> spec;
     private final Gate gate;
-    private final Texts texts;
-    private final Silence silence;
-    private final Names names;
+    private final RedisEntries entries;
+    private final SilentShards silentShards;
+    private final RecentNames names;
     private final Loads<K, V> loads;
-    private final Sources sources;
+    private final TimeAndRandom sources;
     private final BiConsumer<K, String> shown;
 
     final LongAdder hits = new LongAdder();
     final LongAdder unfilled = new LongAdder();
     final LongAdder waits = new LongAdder();
 
-    private final Claims claims;
+    private final OwnClaims claims;
     private final ReadCosts costs;
     private final Warnings warnings;
 
-    /** One key on its way to its value. */
     private final class Read implements Lookup.Claim {
         final K key;
         final KeyText text;
@@ -55,20 +54,20 @@ final class Reads<K, V> {
         final Cell cell;
         final Cell name;
         Reading reading;
-        /** When a wait for somebody else has to end; 0 while there was none. */
+        /** When the wait for another reader's load must end; 0 while there was none. */
         long until;
 
         long askedAt;
 
         @Nullable
-        CompletionStage<Seen> asked;
+        CompletionStage<SeenEntry> asked;
 
         /** Null if the name is remembered. */
         @Nullable
-        CompletionStage<Seen> askedForName;
+        CompletionStage<SeenEntry> askedForName;
 
         @Nullable
-        Seen remembered;
+        SeenEntry remembered;
 
         @Nullable
         V value;
@@ -105,41 +104,38 @@ final class Reads<K, V> {
                     cell.slot(),
                     name.slot(),
                     sources.words().get());
-            return silence.isAt(first.key(), first.cache()) ? first.told(Seen.NOTHING, Seen.NOTHING) : first;
-        }
-
-        private void askForName() {
-            askedAt = sources.clock().getAsLong();
-            remembered = names.recall(name.key());
-            askedForName = remembered == null ? texts.get(name.key()) : null;
+            return silentShards.isAt(first.key(), first.cache())
+                    ? first.after(SeenEntry.NOTHING, SeenEntry.NOTHING)
+                    : first;
         }
 
         void send() {
             askedAt = sources.clock().getAsLong();
             switch (reading.next()) {
                 case LOOK -> {
-                    // In this order: a node that accepts the claim is a primary, and so it was when it told the name.
-                    askForName();
-                    asked = texts.look(cell.key(), reading.text(), spec.claimMillis());
+                    // In this order: a node that accepts the claim is a primary, so it was one when it sent the name.
+                    remembered = names.recall(name.key());
+                    askedForName = remembered == null ? entries.get(name.key()) : null;
+                    asked = entries.look(cell.key(), reading.text(), spec.claimMillis());
                 }
-                case NAME -> asked = texts.replace(name.key(), reading.expected(), reading.text(), NAME_MILLIS);
+                case NAME -> asked = entries.replace(name.key(), reading.expected(), reading.text(), NAME_MILLIS);
                 case TAKE_OVER ->
-                    asked = texts.replace(cell.key(), reading.expected(), reading.text(), spec.claimMillis());
+                    asked = entries.replace(cell.key(), reading.expected(), reading.text(), spec.claimMillis());
                 default -> {}
             }
         }
 
         void receive() {
-            CompletionStage<Seen> answer = asked;
+            CompletionStage<SeenEntry> answer = asked;
             asked = null;
             if (answer == null) {
                 return;
             }
-            Seen seen = answer.toCompletableFuture().join();
-            silence.heard(reading.key(), seen, askedAt);
-            reading = reading.next() == Reading.Step.LOOK ? reading.told(seen, seenName()) : reading.told(seen);
+            SeenEntry seen = answer.toCompletableFuture().join();
+            silentShards.heard(reading.key(), seen, askedAt);
+            reading = reading.next() == Reading.Step.LOOK ? reading.after(seen, seenName()) : reading.after(seen);
             if (reading.next() == Reading.Step.LEAVE) {
-                texts.remove(cell.key(), reading.claim());
+                entries.remove(cell.key(), reading.claim());
                 if (!seen.history().isEmpty()) {
                     gate.notice();
                 }
@@ -150,12 +146,11 @@ final class Reads<K, V> {
             }
         }
 
-        private Seen seenName() {
-            Seen known = remembered;
-            if (known != null || askedForName == null) {
-                return known == null ? Seen.NOTHING : known;
+        private SeenEntry seenName() {
+            if (askedForName == null) {
+                return remembered == null ? SeenEntry.NOTHING : remembered;
             }
-            Seen seen = askedForName.toCompletableFuture().join();
+            SeenEntry seen = askedForName.toCompletableFuture().join();
             names.learn(name.key(), seen, askedAt);
             return seen;
         }
@@ -186,22 +181,22 @@ final class Reads<K, V> {
         private void keep(String payload, boolean mayBeKept, long loadNanos) {
             costs.read(text, began, missed, loadNanos);
             if (holds() && mayBeKept && !costs.tookTooLong(text, loadNanos)) {
-                Life life = Life.of(Payload.stamped(payload, text.stamp(), value), spec, sources);
-                reading = reading.told(life.payload());
+                ExpiringPayload life = ExpiringPayload.of(Payload.stamped(payload, text.stamp(), value), spec, sources);
+                reading = reading.after(life.payload());
                 if (life.millis() > 0) {
-                    texts.replace(cell.key(), reading.expected(), reading.text(), life.millis())
+                    entries.replace(cell.key(), reading.expected(), reading.text(), life.millis())
                             .thenAccept(there -> {
                                 if (there.history().isEmpty()) {
-                                    texts.remove(cell.key(), reading.claim());
+                                    entries.remove(cell.key(), reading.claim());
                                 }
                             });
                 } else {
-                    texts.remove(cell.key(), reading.claim());
+                    entries.remove(cell.key(), reading.claim());
                 }
             } else {
                 unfilled.increment();
                 if (holds()) {
-                    texts.remove(cell.key(), reading.claim());
+                    entries.remove(cell.key(), reading.claim());
                 }
             }
             end();
@@ -210,7 +205,7 @@ final class Reads<K, V> {
         /** Others may fill the key, and need not wait for this one. */
         @Override
         public void refused() {
-            texts.remove(cell.key(), reading.claim());
+            entries.remove(cell.key(), reading.claim());
             end();
         }
 
@@ -218,7 +213,7 @@ final class Reads<K, V> {
             claims.end(cell.key(), reading.claim());
         }
 
-        /** Waits for whoever loads the value, and begins anew, unless that takes too long. */
+        /** Waits for the reader that loads the value, and starts again, unless that takes too long. */
         void await(long pause, boolean byLoader) {
             long now = sources.clock().getAsLong();
             if (until == 0) {
@@ -229,13 +224,12 @@ final class Reads<K, V> {
             CompletableFuture<Void> other = claims.endOf(cell.key());
             long left = until - now;
             if (left <= 0) {
-                // A load of its own could only begin after the one under way here: it waits for that, and looks once
-                // more.
+                // Its own load could only start after the running one. So it waits for that, and looks again.
                 boolean before = overtime;
                 overtime = byLoader && (loads.isBusy(key, began) || (before && other != null));
                 if (!(overtime || before) || Thread.currentThread().isInterrupted()) {
                     costs.waitedInVain();
-                    reading = reading.told(Seen.NOTHING, Seen.NOTHING);
+                    reading = reading.after(SeenEntry.NOTHING, SeenEntry.NOTHING);
                     return;
                 }
                 left = LONGEST_PAUSE;
@@ -250,26 +244,34 @@ final class Reads<K, V> {
                 Thread.currentThread().interrupt();
                 until = now;
             } catch (ExecutionException | TimeoutException e) {
-                // It is looked at once more.
+                // The read looks at the key again.
             }
             reading = begin();
         }
     }
 
-    /** @param shown is told of each hit, with its payload; must not wait */
-    Reads(Parts<K, V> parts, BiConsumer<K, String> shown) {
-        cells = parts.cells();
-        spec = parts.spec();
-        gate = parts.gate();
-        texts = parts.texts();
-        loads = parts.loads();
-        sources = parts.sources();
-        warnings = parts.warnings();
-        claims = new Claims(parts);
-        costs = new ReadCosts(parts);
+    /** @param shown receives each hit with its payload; must not block */
+    Reads(
+            Cells cells,
+            CacheSpec<V> spec,
+            Gate gate,
+            RedisEntries entries,
+            Loads<K, V> loads,
+            TimeAndRandom sources,
+            Warnings warnings,
+            BiConsumer<K, String> shown) {
+        this.cells = cells;
+        this.spec = spec;
+        this.gate = gate;
+        this.entries = entries;
+        this.loads = loads;
+        this.sources = sources;
+        this.warnings = warnings;
         this.shown = shown;
-        silence = new Silence(sources.clock());
-        names = new Names(sources.clock());
+        claims = new OwnClaims(spec, entries, sources.clock());
+        costs = new ReadCosts(cells, spec, sources.clock(), warnings);
+        silentShards = new SilentShards(sources.clock());
+        names = new RecentNames(sources.clock());
     }
 
     @Nullable
@@ -288,7 +290,7 @@ final class Reads<K, V> {
         return read.value;
     }
 
-    /** Those that have a value, in the order of the keys. */
+    /** The values of the keys that have one, in the order of the keys. */
     Map<K, V> getAll(Collection<? extends K> keys) {
         List<Read> reads = new ArrayList<>();
         new LinkedHashSet<>(keys).forEach(key -> reads.add(new Read(key, KeyText.of(key))));
@@ -303,7 +305,7 @@ final class Reads<K, V> {
         return values;
     }
 
-    /** For a caller who loads by himself: the value, or else the right to fill it, if nobody else has it. */
+    /** For a caller that loads by itself: the value, or else the claim, unless another reader has that. */
     Lookup<V> claim(K key) {
         Read read = new Read(key, KeyText.of(key));
         for (long pause = FIRST_PAUSE; ; pause = Math.min(2 * pause, LONGEST_PAUSE)) {
@@ -324,10 +326,10 @@ final class Reads<K, V> {
         }
     }
 
-    /** The value if it is there. Lays no claim, and waits for nobody who loads it. */
+    /** The value if it is there. Sets no claim, and waits for no load. */
     Lookup<V> peek(K key) {
         Read read = new Read(key, KeyText.of(key));
-        Reading seen = texts.glance(read.reading, read.cell, read.name);
+        Reading seen = entries.glance(read.reading, read.cell, read.name);
         if (seen != null) {
             read.reading = seen;
             if (isHit(read)) {
@@ -386,7 +388,7 @@ final class Reads<K, V> {
         BitSet free = gate.free(locks);
         for (Read read : open) {
             if (read.reading.next() == Reading.Step.ASK) {
-                read.reading = read.reading.told(free.get(read.cell.lock()) && free.get(read.name.lock()));
+                read.reading = read.reading.after(free.get(read.cell.lock()) && free.get(read.name.lock()));
                 if (read.reading.next() == Reading.Step.LEAVE) {
                     read.refused();
                 }
@@ -405,7 +407,7 @@ final class Reads<K, V> {
         try {
             if (missing.size() == 1) {
                 Read read = missing.get(0);
-                // A value that is kept must be newer than the question for the locks.
+                // A value that is kept must be newer than the check of the locks.
                 Loads.Loaded<String> load =
                         loads.load(read.key, read.holds() ? sources.clock().getAsLong() : read.began);
                 read.loaded(load.payload(), load);

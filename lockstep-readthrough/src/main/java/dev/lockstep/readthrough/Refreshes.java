@@ -13,27 +13,44 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Loads values anew before they expire, while everybody still gets those that are there. {@link Reading} says how.
+ * Reloads values before they expire, while readers still get the present ones. {@link Reading} says how.
  *
- * <p>What cannot be refreshed now stays as it is: a hit asks for it again once {@link CacheSpec#longestLoad} is over, and else it
- * expires as any value.
+ * <p>A value that cannot be refreshed now stays. A hit tries again after {@link CacheSpec#longestLoad}; otherwise the value
+ * expires as usual.
  */
 final class Refreshes<K, V> {
 
     private static final Logger log = LoggerFactory.getLogger(Refreshes.class);
 
-    /** They take connections out of the application's pool, which needs most of them for itself. */
+    /** These threads take connections from the application's pool, which needs most of them for itself. */
     private static final int THREADS = 4;
 
     private static final int MOST_WAITING = 1_000;
 
-    private final Parts<K, V> parts;
+    private final Cells cells;
+    private final CacheSpec<V> spec;
+    private final Gate gate;
+    private final RedisEntries entries;
+    private final Loads<K, V> loads;
+    private final TimeAndRandom sources;
     private final Executor threads;
     private final Set<K> underWay = ConcurrentHashMap.newKeySet();
     final LongAdder count = new LongAdder();
 
-    Refreshes(Parts<K, V> parts, Executor threads) {
-        this.parts = parts;
+    Refreshes(
+            Cells cells,
+            CacheSpec<V> spec,
+            Gate gate,
+            RedisEntries entries,
+            Loads<K, V> loads,
+            TimeAndRandom sources,
+            Executor threads) {
+        this.cells = cells;
+        this.spec = spec;
+        this.gate = gate;
+        this.entries = entries;
+        this.loads = loads;
+        this.sources = sources;
         this.threads = threads;
     }
 
@@ -49,9 +66,9 @@ final class Refreshes<K, V> {
         return threads;
     }
 
-    /** A value was shown that is to be refreshed from then on. Does not wait. */
+    /** Starts a refresh after a hit, if the value is due. Does not wait. */
     void shown(K key, long dueAt) {
-        if (dueAt > now() || parts.spec().aheadMillis() == 0 || !underWay.add(key)) {
+        if (dueAt > now() || spec.aheadMillis() == 0 || !underWay.add(key)) {
             return;
         }
         try {
@@ -59,7 +76,7 @@ final class Refreshes<K, V> {
                 try {
                     refresh(key);
                 } catch (RuntimeException e) {
-                    log.debug("A value of {} was not refreshed", parts.cells(), e); // who misses it will be told
+                    log.debug("A value of {} was not refreshed", cells, e); // a later miss reports it
                 } finally {
                     underWay.remove(key);
                 }
@@ -70,54 +87,51 @@ final class Refreshes<K, V> {
     }
 
     private void refresh(K key) {
-        Cell cell = parts.cells().of(key);
-        Cell name = parts.cells().nameOf(cell);
+        Cell cell = cells.of(key);
+        Cell name = cells.nameOf(cell);
         Reading reading = mark(cell, name);
         if (reading == null || reading.next() != Reading.Step.LOAD) {
             return;
         }
-        Loads.Loaded<String> loaded =
-                parts.loads().load(key, parts.sources().clock().getAsLong());
+        Loads.Loaded<String> loaded = loads.load(key, sources.clock().getAsLong());
         if (!loaded.mayBeKept()) {
             return;
         }
-        V value = Payload.value(loaded.payload(), parts.spec().codec());
-        Life life = Life.of(
-                Payload.stamped(loaded.payload(), KeyText.of(key).stamp(), value), parts.spec(), parts.sources());
-        reading = reading.told(life.payload());
+        V value = Payload.value(loaded.payload(), spec.codec());
+        ExpiringPayload life = ExpiringPayload.of(
+                Payload.stamped(loaded.payload(), KeyText.of(key).stamp(), value), spec, sources);
+        reading = reading.after(life.payload());
         if (life.millis() > 0) {
-            parts.texts()
-                    .replace(cell.key(), reading.expected(), reading.text(), life.millis())
+            entries.replace(cell.key(), reading.expected(), reading.text(), life.millis())
                     .toCompletableFuture()
                     .join();
         } else {
-            parts.texts().remove(cell.key(), String.valueOf(reading.expected()));
+            entries.remove(cell.key(), String.valueOf(reading.expected()));
         }
         count.increment();
     }
 
-    /** Looks what is there now, and puts the mark into it if that is still due; null if there is nothing to refresh. */
+    /** Reads the value again, and marks it if it is still due; null if there is nothing to refresh. */
     private @Nullable Reading mark(Cell cell, Cell name) {
-        GateState gate = parts.gate().now();
-        if (gate == null) {
+        GateState state = gate.now();
+        if (state == null) {
             return null;
         }
-        Reading begun = Reading.of(
-                gate, cell.slot(), name.slot(), parts.sources().words().get());
-        Reading reading = parts.texts().glance(begun, cell, name);
+        Reading begun =
+                Reading.of(state, cell.slot(), name.slot(), sources.words().get());
+        Reading reading = entries.glance(begun, cell, name);
         if (reading == null
                 || reading.next() != Reading.Step.SHOW
                 || Payload.dueAt(String.valueOf(reading.payload())) > now()) {
             return null;
         }
-        reading = reading.refresh(now() + parts.spec().longestLoadMillis());
-        return reading.told(parts.texts()
-                .exchange(cell.key(), String.valueOf(reading.expected()), reading.text())
+        reading = reading.refresh(now() + spec.longestLoadMillis());
+        return reading.after(entries.exchange(cell.key(), String.valueOf(reading.expected()), reading.text())
                 .toCompletableFuture()
                 .join());
     }
 
     private long now() {
-        return parts.sources().date().getAsLong();
+        return sources.date().getAsLong();
     }
 }

@@ -13,7 +13,7 @@ public interface ValueCodec<V> {
     byte[] encode(V value);
 
     /**
-     * The value of these bytes. If that fails, they are not what this codec has written, and the value is loaded anew: so a new
+     * The value of these bytes. If that fails, they are not what this codec has written, and the value is reloaded. So a new
      * release of an application may change its types.
      */
     V decode(byte[] bytes);

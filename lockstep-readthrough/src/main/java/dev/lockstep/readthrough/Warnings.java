@@ -8,7 +8,8 @@ import org.slf4j.LoggerFactory;
 /** Logs each warning once, so that a fault of the set-up does not fill the log with each call. */
 final class Warnings {
 
-    private static final Logger log = LoggerFactory.getLogger(CachedDatabase.class);
+    /** The logger of the public class, which users can configure by name. */
+    private static final Logger log = LoggerFactory.getLogger("dev.lockstep.readthrough.CachedDatabase");
 
     private final Set<String> logged = ConcurrentHashMap.newKeySet();
 

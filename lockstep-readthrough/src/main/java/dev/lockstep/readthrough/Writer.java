@@ -1,9 +1,11 @@
 package dev.lockstep.readthrough;
 
+import static java.util.stream.Collectors.groupingBy;
+import static java.util.stream.Collectors.mapping;
+import static java.util.stream.Collectors.toList;
+
 import java.sql.Connection;
 import java.sql.SQLException;
-import java.util.ArrayList;
-import java.util.Collection;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -18,27 +20,38 @@ final class Writer {
 
     private static final long PAUSE = TimeUnit.MILLISECONDS.toNanos(5);
 
-    private final Transactions transactions;
+    private final WriterTransactions transactions;
     private final DatabaseGate gate;
-    private final Parts<?, ?> parts;
-    private final Texts texts;
+    private final Cells cells;
+    private final Gate cacheGate;
+    private final Warnings warnings;
+    private final RedisEntries entries;
     private final LongSupplier clock;
     private final long patience;
 
-    /** @param patience how long Redis may be away until it is done without */
-    Writer(Transactions transactions, Parts<?, ?> parts, Texts texts, long patience) {
+    /** @param patience how long Redis may be away before the writer continues without it */
+    Writer(
+            WriterTransactions transactions,
+            Cells cells,
+            Gate cacheGate,
+            RedisEntries entries,
+            LongSupplier clock,
+            Warnings warnings,
+            long patience) {
         this.transactions = transactions;
-        this.parts = parts;
-        this.texts = texts;
+        this.cells = cells;
+        this.cacheGate = cacheGate;
+        this.entries = entries;
+        this.clock = clock;
+        this.warnings = warnings;
         this.patience = patience;
         gate = transactions.gate();
-        clock = parts.sources().clock();
-        transactions.budget().reserve(parts.cells().lock());
+        transactions.budget().reserve(cells.lock());
     }
 
     /** Returns when all readers of this cache know where its writers take their locks. */
     void announce() throws InterruptedException {
-        sleep(parts.gate().announce());
+        TimeUnit.NANOSECONDS.sleep(cacheGate.announce());
     }
 
     /**
@@ -48,42 +61,42 @@ final class Writer {
      */
     void beforeCommit(Connection transaction, Map<Integer, List<Cell>> changed)
             throws SQLException, InterruptedException {
-        List<Cell> cells = new ArrayList<>();
-        changed.values().forEach(cells::addAll);
-        Map<Integer, List<String>> entries = bySlot(cells);
-        Belief withLocks = null;
+        List<Cell> deleted = changed.values().stream().flatMap(List::stream).toList();
+        Map<Integer, List<String>> keysBySlot =
+                deleted.stream().collect(groupingBy(Cell::slot, mapping(Cell::key, toList())));
+        KnownGate withLocks = null;
         long until = clock.getAsLong() + patience;
-        Writing writing = Writing.of(entries.keySet());
+        Writing writing = Writing.of(keysBySlot.keySet());
         while (writing.next() != Writing.Step.COMMIT) {
             switch (writing.next()) {
                 case LOCK -> {
                     withLocks = transactions.hold(transaction, changed, this::warnOfNoWrite);
-                    writing = writing.told();
+                    writing = writing.after();
                 }
                 case DELETE -> {
-                    Map<Integer, CompletionStage<String>> sent = delete(writing, entries);
-                    Belief belief = withLocks == null ? transactions.read(transaction) : withLocks;
+                    Map<Integer, CompletionStage<String>> sent = delete(writing, keysBySlot);
+                    KnownGate belief = withLocks == null ? transactions.read(transaction) : withLocks;
                     withLocks = null;
-                    writing = writing.told(histories(sent, until), belief, clock.getAsLong() - until < 0);
+                    writing = writing.after(histories(sent, until), belief, clock.getAsLong() - until < 0);
                     if (writing.next() == Writing.Step.DELETE) {
                         gate.notice();
                         TimeUnit.NANOSECONDS.sleep(PAUSE);
                     }
                 }
                 case CLOSE -> {
-                    writing = writing.told(gate.close(writing.slots()));
+                    writing = writing.after(gate.close(writing.slots()));
                     gate.notice();
                 }
                 case WAIT -> {
                     Long since = writing.since();
-                    long pause = Names.remembered(cells);
+                    long pause = RecentNames.remembered(deleted);
                     for (int cache : changed.keySet()) {
-                        // Asked for now, or somebody may have begun to keep it near since.
+                        // Read now, since a process may have added a near cache meanwhile.
                         pause = Math.max(pause, gate.nearNanos(cache));
                     }
-                    long belief = since == null ? 0 : since + Belief.LASTS - clock.getAsLong();
-                    sleep(Math.max(belief, pause));
-                    writing = writing.told();
+                    long belief = since == null ? 0 : since + KnownGate.LASTS - clock.getAsLong();
+                    TimeUnit.NANOSECONDS.sleep(Math.max(belief, pause));
+                    writing = writing.after();
                 }
                 case COMMIT -> {}
             }
@@ -91,33 +104,26 @@ final class Writer {
     }
 
     private void warnOfNoWrite() {
-        parts.warnings()
-                .once(
-                        "changing() of the cache {} was called in a transaction that has written nothing so far. If the rows"
-                                + " were committed before, readers may have got old values. Call it after the changes and before their commit,"
-                                + " on the same connection",
-                        parts.cells());
+        warnings.once(
+                "changing() of the cache {} was called in a transaction that has written nothing so far. If the rows"
+                        + " were committed before, readers may have got old values. Call it after the changes and before their commit,"
+                        + " on the same connection",
+                cells);
     }
 
-    /** Whether both belong to the same database. */
+    /** Whether both writers belong to the same database. */
     boolean isBeside(Writer other) {
         return gate == other.gate;
     }
 
-    private static void sleep(long nanos) throws InterruptedException {
-        if (nanos > 0) {
-            TimeUnit.NANOSECONDS.sleep(nanos);
-        }
-    }
-
     /** Does not wait, so that the gate can be read meanwhile. */
-    private Map<Integer, CompletionStage<String>> delete(Writing writing, Map<Integer, List<String>> entries) {
+    private Map<Integer, CompletionStage<String>> delete(Writing writing, Map<Integer, List<String>> keysBySlot) {
         Map<Integer, CompletionStage<String>> sent = new HashMap<>();
         GateState known = gate.last();
         for (int slot : writing.slots()) {
-            List<String> keys = entries.get(slot);
+            List<String> keys = keysBySlot.get(slot);
             if (keys != null && !known.at(slot).isClosed()) {
-                sent.put(slot, texts.delete(keys));
+                sent.put(slot, entries.delete(keys));
             }
         }
         return sent;
@@ -132,7 +138,7 @@ final class Writer {
         return histories;
     }
 
-    /** Waits no longer than for as long as it matters: somebody else may close the gate meanwhile. */
+    /** Waits for a deletion until the deadline, or until another writer closes the gate. */
     private String answer(CompletionStage<String> deleted, int slot, long until) throws InterruptedException {
         while (true) {
             try {
@@ -146,14 +152,5 @@ final class Writer {
                 return "";
             }
         }
-    }
-
-    /** The entries by their slots, as they can be deleted together. */
-    private static Map<Integer, List<String>> bySlot(Collection<Cell> cells) {
-        Map<Integer, List<String>> entries = new HashMap<>();
-        for (Cell cell : cells) {
-            entries.computeIfAbsent(cell.slot(), any -> new ArrayList<>()).add(cell.key());
-        }
-        return entries;
     }
 }

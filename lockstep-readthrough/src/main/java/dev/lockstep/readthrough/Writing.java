@@ -6,17 +6,17 @@ import java.util.TreeSet;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What happens to the cache before a transaction commits: {@link #next} says what to do, {@code told} takes the answer. It decides
- * only; who drives it has the connections. After the commit there is nothing to do, nor after a rollback or a crash at any point:
- * the database ends the locks.
+ * What happens to the cache before a transaction commits: {@link #next} says what to do, {@code after} takes the result. This
+ * record only decides; {@link Writer} has the connections. After the commit there is nothing to do, nor after a rollback or a
+ * crash at any point: the database releases the locks.
  *
- * <p>A slot is done as soon as nothing older than this transaction can count there any more:
+ * <p>A slot is done as soon as nothing older than this transaction can be valid there:
  *
  * <ul>
- *   <li>its entries were deleted in the history that the gate names. What is filled there later needs a claim that was laid after
+ *   <li>its entries were deleted in the history that the gate names. What is filled there later needs a claim that was set after
  *       that, and so after the lock was taken: its reader is refused;
  *   <li>or the gate is closed there;
- *   <li>or the gate has changed its number since the lock was taken. What bears the new one needs a claim of after that, too.
+ *   <li>or the gate has changed its number since the lock was taken. A value with the new one needs a later claim, too.
  * </ul>
  *
  * <p>A failover may take a deletion back, but only in another history. Then the gate has to name that one, under a new number.
@@ -41,7 +41,7 @@ record Writing(
         DELETE,
         /** Redis cannot be reached. Close the gate for {@link #slots}, by compare and set. */
         CLOSE,
-        /** Wait until {@link Belief#LASTS} after {@link #since}: then nobody believes in older numbers any more. */
+        /** Wait until {@link KnownGate#LASTS} after {@link #since}: then no process trusts older numbers. */
         WAIT,
         COMMIT
     }
@@ -56,7 +56,7 @@ record Writing(
     }
 
     /** The answer to {@link Step#LOCK}, and to {@link Step#WAIT}. */
-    Writing told() {
+    Writing after() {
         return next == Step.LOCK
                 ? new Writing(Step.DELETE, slots, null, null)
                 : new Writing(Step.COMMIT, Set.of(), null, null);
@@ -65,11 +65,12 @@ record Writing(
     /**
      * The answer to {@link Step#DELETE}.
      *
-     * @param histories in which the entries of a slot were deleted. Without those that did not answer, and those on the move
+     * @param histories in which the entries of a slot were deleted. Without those that did not answer, and those that are
+     *     migrating
      * @param belief an answer of the gate that was asked for after the lock was taken
      * @param patient whether to try again if that was not enough, or to go on without Redis
      */
-    Writing told(Map<Integer, String> histories, Belief belief, boolean patient) {
+    Writing after(Map<Integer, String> histories, KnownGate belief, boolean patient) {
         GateState gate = belief.gate();
         GateState before = locked == null ? gate : locked;
         Set<Integer> left = new TreeSet<>();
@@ -90,8 +91,8 @@ record Writing(
                 : new Writing(patient ? Step.DELETE : Step.CLOSE, left, before, latest);
     }
 
-    /** The answer to {@link Step#CLOSE}: the gate as it is now, whoever has changed it. */
-    Writing told(Belief belief) {
-        return told(Map.of(), belief, true);
+    /** The answer to {@link Step#CLOSE}: the gate as it is now, whichever process changed it. */
+    Writing after(KnownGate belief) {
+        return after(Map.of(), belief, true);
     }
 }

@@ -68,7 +68,7 @@ class DatabaseGateIT {
     @Test
     void aClosedGateIsOpenedAgainAndMakesNobodyWaitThen() throws Exception {
         try (DatabaseGate gate = gate()) {
-            Belief closed = gate.close(List.of(5));
+            KnownGate closed = gate.close(List.of(5));
             assertThat(closed.gate().at(0).isClosed()).isTrue();
             assertThat(gate.close(List.of(5)).gate()).as("is closed already").isEqualTo(closed.gate());
             await().until(() -> !gate.last().at(0).isClosed());

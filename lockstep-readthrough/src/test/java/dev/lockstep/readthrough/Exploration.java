@@ -20,7 +20,7 @@ final class Exploration<W> {
     enum Invariant {
         /** It never shows anything older than what was committed before it began. */
         S,
-        /** The same for who still speaks to a deposed primary. */
+        /** The same for a process that is still connected to a deposed primary. */
         P,
         /** It never shows anything older than what was committed by a call that had returned. */
         R,

@@ -59,9 +59,10 @@ class ForgettingIT {
         assertThatThrownBy(() -> locks.free(replica, some))
                 .isInstanceOf(DatabaseException.class)
                 .hasMessageContaining("only reads");
-        assertThat(new Origins(() -> null, System::nanoTime).isPublic(replica)).isFalse();
+        assertThat(new ConnectionChecks(() -> null, System::nanoTime).isPublic(replica))
+                .isFalse();
         replica.setAutoCommit(false);
-        assertThat(new Origins(() -> null, System::nanoTime).isPublicDespiteItsAge(replica))
+        assertThat(new ConnectionChecks(() -> null, System::nanoTime).isPublicDespiteItsAge(replica))
                 .isFalse();
         assertThatThrownBy(() -> locks.hold(replica, some))
                 .isInstanceOf(DatabaseException.class)

@@ -2,7 +2,7 @@ package dev.lockstep.readthrough;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.lockstep.readthrough.GateDecision.Sight;
+import dev.lockstep.readthrough.GateDecision.SeenShard;
 import dev.lockstep.topology.SlotRange;
 import java.util.ArrayList;
 import java.util.List;
@@ -18,13 +18,13 @@ class GateDecisionTest {
     private static final SlotRange LOWER = new SlotRange(0, 8191);
     private static final SlotRange UPPER = new SlotRange(8192, 16383);
 
-    private static String decided(String gate, long now, Sight... sights) {
-        Belief belief = Belief.first(GateState.parse(gate), AT - 1, AT);
+    private static String decided(String gate, long now, SeenShard... sights) {
+        KnownGate belief = KnownGate.first(GateState.parse(gate), AT - 1, AT);
         return GateDecision.of(belief, List.of(sights), now, "new").text();
     }
 
-    private static Sight sight(SlotRange slots, String history, @Nullable String parent) {
-        return new Sight(slots, history, parent);
+    private static SeenShard sight(SlotRange slots, String history, @Nullable String parent) {
+        return new SeenShard(slots, history, parent);
     }
 
     @Test

@@ -34,9 +34,9 @@ class GateStateTest {
                 .isEqualTo("0:n1:aa 100:n4:cc 6001:n2:bb 10923:n3:");
         assertThat(THREE.named(new SlotRange(16383, 16383), "cc", "n4").text())
                 .isEqualTo("0:n1:aa 5461:n2:bb 10923:n3: 16383:n4:cc");
-        assertThat(THREE.closed(SlotRange.ALL, "n4").text()).isEqualTo("0:n4:");
+        assertThat(THREE.named(SlotRange.ALL, "", "n4").text()).isEqualTo("0:n4:");
         assertThat(THREE.renewed("n4").text()).isEqualTo("0:n4:aa 5461:n4:bb 10923:n4:");
-        assertThat(THREE.continued("aa", "dd").text()).isEqualTo("0:n1:dd 5461:n2:bb 10923:n3:");
+        assertThat(Gates.continued(THREE, "aa", "dd").text()).isEqualTo("0:n1:dd 5461:n2:bb 10923:n3:");
     }
 
     @ParameterizedTest

@@ -5,7 +5,7 @@ import static dev.lockstep.readthrough.World.KEY;
 import static dev.lockstep.readthrough.World.OTHER;
 
 import dev.lockstep.readthrough.Exploration.Steps;
-import dev.lockstep.readthrough.GateDecision.Sight;
+import dev.lockstep.readthrough.GateDecision.SeenShard;
 import dev.lockstep.readthrough.Scope.Trouble;
 import dev.lockstep.readthrough.World.Node;
 import dev.lockstep.readthrough.World.Shard;
@@ -16,7 +16,7 @@ import java.util.Map;
 import java.util.stream.Collectors;
 
 /** Drives {@link GateDecision}, and knows what is believed of the gate. */
-record Gates(Scope scope, Map<GateState, Belief> beliefs) {
+record Gates(Scope scope, Map<GateState, KnownGate> beliefs) {
 
     private static final long LONG_AFTER = 1L << 60;
 
@@ -31,15 +31,15 @@ record Gates(Scope scope, Map<GateState, Belief> beliefs) {
                 : "" + version;
     }
 
-    /** Time is the number of changes: whoever waits for a belief to end waits until nobody has an older gate. */
-    Belief belief(GateState gate) {
+    /** Time is the number of changes: a writer waits until no process trusts an older gate. */
+    KnownGate belief(GateState gate) {
         return beliefs.computeIfAbsent(gate, any -> {
             Map<String, Long> since = any.statements().stream()
                     .map(GateState.Statement::number)
                     .distinct()
                     .collect(
                             Collectors.toMap(number -> number, number -> Long.valueOf(number.replaceFirst(".*X", ""))));
-            return new Belief(any, 0, since);
+            return new KnownGate(any, 0, since);
         });
     }
 
@@ -62,22 +62,29 @@ record Gates(Scope scope, Map<GateState, Belief> beliefs) {
         }
     }
 
-    /** Belief.told makes nobody wait for a gate that was closed before: its number says since when. */
+    /** KnownGate.after makes no writer wait for a gate that was closed before: its number says since when. */
     private String closedSince(GateState gate, SlotRange slots) {
         boolean closed = gate.within(slots).stream().allMatch(GateState.Statement::isClosed);
         return closed && !gate.equals(GateState.NEW) ? "X" + belief(gate).since(slots.first()) : "";
     }
 
+    /** After a switchover that lost nothing, the values of one history stay valid in the next one. */
+    static GateState continued(GateState gate, String history, String next) {
+        return gate.changed(
+                SlotRange.ALL,
+                old -> old.names(history) ? new GateState.Statement(old.from(), old.number(), next) : old);
+    }
+
     private void names(World world, SlotRange slots, Node node, Steps<World> steps) {
         GateState gate = world.gate();
-        Sight sight = new Sight(slots, node.history(), null);
+        SeenShard sight = new SeenShard(slots, node.history(), null);
         String number = number(node.history(), world.version() + 1) + closedSince(gate, slots);
         GateState next = GateDecision.of(belief(gate), List.of(sight), LONG_AFTER, number);
         if (!next.equals(gate)) {
             steps.to(world.withGate(next), "somebody names history %s in the gate: %s", node.history(), next.text());
         }
         if (node.planned() != null) {
-            GateState continued = gate.continued(node.planned(), node.history());
+            GateState continued = continued(gate, node.planned(), node.history());
             if (!continued.equals(gate)) {
                 steps.to(
                         world.withGate(continued),

@@ -26,7 +26,7 @@ class LoadsIT {
                 pool,
                 loader,
                 CacheSpec.of(ValueCodec.text()),
-                new Origins(() -> null, System::nanoTime),
+                new ConnectionChecks(() -> null, System::nanoTime),
                 System::nanoTime);
     }
 
@@ -40,7 +40,7 @@ class LoadsIT {
                     other,
                     (connection, key) -> key + " " + connection.getAutoCommit(),
                     CacheSpec.of(ValueCodec.text()),
-                    new Origins(() -> null, System::nanoTime),
+                    new ConnectionChecks(() -> null, System::nanoTime),
                     System::nanoTime);
             assertThat(loads.load(1, 0).payload()).isEqualTo("=1 true");
             try (Connection after = other.getConnection()) {

@@ -25,7 +25,7 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 /**
  * What the cache relies on: the database ends a transaction's locks only when its commit is visible. So who finds a lock free
- * sees, by his next statement, every commit whose lock was taken before he asked.
+ * sees, by its next statement, every commit whose lock was taken before it asked.
  *
  * <p>{@code -Dlockstep.free-answers=1000000} asks longer; {@code -Dlockstep.jdbc-url=…} asks another database, in which it makes
  * tables.
@@ -44,7 +44,7 @@ class LockOrderIT {
     private final TestDatabase database;
     private final Locks locks;
 
-    /** The version of each writer's row behind each key that he is about to commit: what he has deleted the key for. */
+    /** The version of each writer's row behind each key that it is about to commit, and for which it has deleted the key. */
     private final AtomicLongArray announced = new AtomicLongArray(KEYS * WRITERS);
 
     private final AtomicLong free = new AtomicLong();
@@ -112,7 +112,7 @@ class LockOrderIT {
             while (goesOn(control)) {
                 int key = random.nextInt(KEYS);
                 update.setInt(1, key);
-                update.setInt(2, me); // a row of his own, so that only the lock keeps them apart
+                update.setInt(2, me); // a row of its own, so that only the lock keeps them apart
                 update.executeUpdate();
                 locks.hold(connection, lock(key));
                 announced.set(key * WRITERS + me, ++mine[key]);

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedClass;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Who holds a lock and for how long, who is told that it is free, and what is refused. */
+/** How long a writer holds a lock, when a reader finds it free, and what is refused. */
 @Execution(ExecutionMode.SAME_THREAD)
 @ParameterizedClass
 @MethodSource("dev.lockstep.readthrough.TestDatabase#all")
@@ -179,14 +179,14 @@ class LocksIT {
     @Test
     void whatOthersMayBeShownIsWhatIsCommittedNow() throws SQLException {
         reader.setTransactionIsolation(Connection.TRANSACTION_REPEATABLE_READ);
-        Snapshots.mustBeNewest(reader);
+        IsolationChecks.mustBeNewest(reader);
         writer.setTransactionIsolation(Connection.TRANSACTION_READ_COMMITTED);
-        Snapshots.mustBeNewest(writer);
+        IsolationChecks.mustBeNewest(writer);
         writer.setTransactionIsolation(Connection.TRANSACTION_REPEATABLE_READ);
-        assertThatThrownBy(() -> Snapshots.mustBeNewest(writer))
+        assertThatThrownBy(() -> IsolationChecks.mustBeNewest(writer))
                 .isInstanceOf(DatabaseException.class)
                 .hasMessageContainingAll("is REPEATABLE READ", "older than the last commit", "Expected READ COMMITTED");
         reader.setTransactionIsolation(Connection.TRANSACTION_READ_UNCOMMITTED);
-        assertThat(Snapshots.isNewest(reader)).isFalse();
+        assertThat(IsolationChecks.isNewest(reader)).isFalse();
     }
 }

@@ -31,13 +31,13 @@ enum Mistake {
     FOLLOWS_ASK,
     /** A switchover keeps the number, but loses writes. */
     KEEPS_NUMBER_IN_FAILOVER,
-    /** Who refreshes a value puts no mark into it, and replaces another one that looks the same. */
+    /** A refresh of a value puts no mark into it, and replaces another one that looks the same. */
     REFRESHES_WITHOUT_MARK,
-    /** Who refreshes a value loads before he puts his mark there. */
+    /** A refresh loads before it puts its mark into the value. */
     LOADS_BEFORE_MARK,
     /** The writer does not wait until near caches have heard of the deletion. */
     DOES_NOT_WAIT_FOR_NEAR,
-    /** Who clears the cache does not wait until nobody remembers its name. */
+    /** A writer that clears the cache does not wait until nobody remembers its name. */
     DOES_NOT_WAIT_FOR_NAMES,
     /** A near cache shows what it has read in another history than the gate names. */
     KEEPS_NEAR_OF_ANY_HISTORY

@@ -20,8 +20,8 @@ import java.util.Set;
  * Everything that may happen to the protocol: drives {@link Reading}, {@link Writing} and {@link GateDecision} as the product does,
  * in every order, on a database and servers that are only thought of.
  *
- * <p>A process is not modelled. Whoever begins something may believe in any gate that somebody could still believe in, and a
- * command may reach any node that could still take it for its own. So it stands for any number of processes.
+ * <p>A process is not modelled. A read or write may begin with any gate that some process could still trust, and a command may
+ * reach any node that could still take it for its own. So it stands for any number of processes.
  *
  * <p>Crashes need no budget: a writer that dies leaves what one leaves that rolls back, and a reader that dies leaves its claim. A
  * commit whose answer is lost is one that comes later. {@link Invariant#R} breaks with S, since the writing call ends with the

@@ -49,13 +49,13 @@ record Nears(Scope scope, Writers writers) {
             return;
         }
         Node atKey = world.shards().get(world.owner()).near();
-        Seen key = seen(atKey, KEY, reading.key().history());
-        Seen cache = scope.has(Trouble.CLEARING)
+        SeenEntry key = seen(atKey, KEY, reading.key().history());
+        SeenEntry cache = scope.has(Trouble.CLEARING)
                 ? seen(world.shards().get(1).near(), CACHE, reading.cache().history())
-                : new Seen(
+                : new SeenEntry(
                         Entry.name(reading.cache().number(), "G"),
                         reading.cache().history());
-        Reading told = reading.told(key, cache);
+        Reading told = reading.after(key, cache);
         if (told.next() != Reading.Step.SHOW) {
             return;
         }
@@ -72,9 +72,9 @@ record Nears(Scope scope, Writers writers) {
         }
     }
 
-    private Seen seen(Node near, int cell, String named) {
+    private SeenEntry seen(Node near, int cell, String named) {
         String text = near.texts().get(cell);
         String history = scope.has(Mistake.KEEPS_NEAR_OF_ANY_HISTORY) ? named : near.history();
-        return new Seen(text.isEmpty() ? null : text, history);
+        return new SeenEntry(text.isEmpty() ? null : text, history);
     }
 }

@@ -16,7 +16,7 @@ import org.jspecify.annotations.Nullable;
 record Readers(Scope scope) {
 
     /** For traces. */
-    private record Found(Seen seen) {
+    private record Found(SeenEntry seen) {
         @Override
         public String toString() {
             return seen.text() == null ? "nothing" : seen.text();
@@ -46,9 +46,9 @@ record Readers(Scope scope) {
             }
             for (Place place : Place.of(world, KEY)) {
                 String text = place.in(world).texts().get(KEY);
-                Seen key = seen(text, place.in(world).history());
-                for (Seen cache : lookAtCache(world, reading)) {
-                    Reading next = reading.told(key, cache);
+                SeenEntry key = seen(text, place.in(world).history());
+                for (SeenEntry cache : lookAtCache(world, reading)) {
+                    Reading next = reading.after(key, cache);
                     if (next.next() == Reading.Step.SHOW) {
                         shown(world, reader, next, place, steps);
                         if (scope.has(Trouble.REFRESHES) && !inParts && hasRoom) {
@@ -72,14 +72,14 @@ record Readers(Scope scope) {
         }
     }
 
-    private static Seen seen(String text, String history) {
-        return new Seen(text.isEmpty() ? null : text, history);
+    private static SeenEntry seen(String text, String history) {
+        return new SeenEntry(text.isEmpty() ? null : text, history);
     }
 
     /** What a reader may go by. But for when caches are cleared, their name is always there. */
-    private Set<Seen> lookAtCache(World world, Reading reading) {
+    private Set<SeenEntry> lookAtCache(World world, Reading reading) {
         if (!scope.has(Trouble.CLEARING)) {
-            return Set.of(new Seen(
+            return Set.of(new SeenEntry(
                     Entry.name(reading.cache().number(), "G"), reading.cache().history()));
         }
         Node node = world.primary(1);
@@ -87,7 +87,7 @@ record Readers(Scope scope) {
         if (scope.has(Mistake.NAME_WITHOUT_NUMBER) && !text.isEmpty()) {
             text = Entry.name(reading.cache().number(), text.substring(text.indexOf(':') + 1));
         }
-        Set<Seen> all = new LinkedHashSet<>(Set.of(seen(text, node.history())));
+        Set<SeenEntry> all = new LinkedHashSet<>(Set.of(seen(text, node.history())));
         Node remembered = world.shards().get(1).near();
         if (scope.has(Trouble.REMEMBERED_NAMES)
                 && remembered != null
@@ -138,19 +138,25 @@ record Readers(Scope scope) {
             case SHOW -> mark(world, i, steps);
             case ASK -> {
                 boolean free = scope.has(Mistake.DOES_NOT_ASK) || scope.has(Mistake.ASKS_AFTER_LOAD) || isFree(world);
-                told(world, i, reading.told(free), steps, "reader %s finds the locks " + (free ? "free" : "taken"), id);
+                told(
+                        world,
+                        i,
+                        reading.after(free),
+                        steps,
+                        "reader %s finds the locks " + (free ? "free" : "taken"),
+                        id);
             }
             case LOAD -> {
                 int value = scope.has(Mistake.FILLS_FROM_OLD_SNAPSHOT)
                         ? reader.began()
                         : scope.has(Mistake.FILLS_OWN_CHANGES) ? world.committed() + 1 : world.committed();
-                told(world, i, reading.told("=" + value), steps, "reader %s loads %s", id, value);
+                told(world, i, reading.after("=" + value), steps, "reader %s loads %s", id, value);
             }
             default -> throw new IllegalStateException("Nothing is left to do: " + reading);
         }
     }
 
-    /** Whether a reader is told that no writer is under way. */
+    /** Whether a reader finds that no writer is under way. */
     private boolean isFree(World world) {
         return world.writers().stream()
                 .noneMatch(writer -> writer.locks() && !(writer.clears() && scope.has(Mistake.ASKS_FOR_KEY_ONLY)));
@@ -171,13 +177,13 @@ record Readers(Scope scope) {
         if (reader.key() == null) {
             for (Place place : Place.of(world, KEY)) {
                 String text = place.in(world).texts().get(KEY);
-                Seen seen = seen(text, place.in(world).history());
+                SeenEntry seen = seen(text, place.in(world).history());
                 World claimed = text.isEmpty() ? place.put(world, KEY, reading.text()) : world;
                 looked(claimed, i, seen, reader.cache(), place, steps, "reader %s finds %s at the key, %s");
             }
         }
         if (reader.cache() == null && !(scope.has(Mistake.LOOKS_FOR_NAME_LAST) && reader.key() == null)) {
-            for (Seen seen : lookAtCache(world, reading)) {
+            for (SeenEntry seen : lookAtCache(world, reading)) {
                 looked(
                         world,
                         i,
@@ -193,20 +199,20 @@ record Readers(Scope scope) {
     private void looked(
             World world,
             int i,
-            @Nullable Seen key,
-            @Nullable Seen cache,
+            @Nullable SeenEntry key,
+            @Nullable SeenEntry cache,
             Place place,
             Steps<World> steps,
             String what) {
         Reader reader = world.readers().get(i);
         String id = reader.reading().id();
-        Seen seen = reader.key() == null && key != null ? key : cache;
+        SeenEntry seen = reader.key() == null && key != null ? key : cache;
         if (key == null || cache == null) {
             Reader half = new Reader(reader.reading(), key, cache, reader.began(), reader.asked());
             steps.to(with(world, i, half), what, id, new Found(seen), place);
             return;
         }
-        Reading next = reader.reading().told(key, cache);
+        Reading next = reader.reading().after(key, cache);
         if (next.next() == Reading.Step.SHOW) {
             shown(world, reader, next, place, steps);
         }
@@ -230,7 +236,8 @@ record Readers(Scope scope) {
                     || (fills && scope.has(Mistake.FILLS_WITHOUT_CLAIM))
                     || (fills && scope.has(Mistake.REFRESHES_WITHOUT_MARK) && payload(there, reading) != null);
             World after = replaces ? place.put(world, cell, reading.text()) : world;
-            Seen now = seen(replaces ? reading.text() : there, place.in(world).history());
+            SeenEntry now =
+                    seen(replaces ? reading.text() : there, place.in(world).history());
             if (fills) {
                 steps.to(
                         without(after, i),
@@ -240,7 +247,7 @@ record Readers(Scope scope) {
                         place);
                 continue;
             }
-            Reading next = reading.told(now);
+            Reading next = reading.after(now);
             if (next.next() == Reading.Step.SHOW) {
                 shown(world, reader, next, place, steps);
             }
@@ -281,11 +288,11 @@ record Readers(Scope scope) {
                 Reading same = new Reading(
                         shown.next(), shown.key(), shown.cache(), shown.id(), there, shown.atCache(), payload);
                 Reading marks = same.refresh(0);
-                Seen now = seen(marks.text(), place.in(world).history());
+                SeenEntry now = seen(marks.text(), place.in(world).history());
                 World after = scope.has(Mistake.REFRESHES_WITHOUT_MARK) ? world : place.put(world, KEY, marks.text());
-                Reading next = marks.told(now);
+                Reading next = marks.after(now);
                 boolean early = next.next() == Reading.Step.LOAD && shown.payload() != null;
-                Reading knows = early ? next.told(shown.payload()) : next;
+                Reading knows = early ? next.after(shown.payload()) : next;
                 told(after, i, knows, steps, "reader %s marks the value at %s: %s", shown.id(), place, there);
             }
         }
@@ -313,7 +320,7 @@ record Readers(Scope scope) {
             case SHOW -> scope.has(Trouble.REFRESHES) ? with(world, i, refresher(reader.reading())) : without(world, i);
             case AWAIT, LEAVE -> without(world, i);
             case ASK ->
-                reader.asked() ? with(world, i, reader.with(reader.reading().told(true))) : world;
+                reader.asked() ? with(world, i, reader.with(reader.reading().after(true))) : world;
             default -> world;
         };
         steps.to(after, what, details);

@@ -18,7 +18,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** What readers get while values are loaded anew before they expire. */
+/** What readers get while values are reloaded before they expire. */
 @Tag("long")
 class RefreshIT {
 

@@ -113,10 +113,10 @@ class ReplicasIT {
         assumeThat(TestDatabase.program()).as("MariaDB or MySQL").isNotEmpty();
         DatabasePair pair = pair("--binlog-format=ROW");
         TestDatabase database = shop(pair);
+        // As the first release left it on a former primary.
         database.run(
                 "create table if not exists lockstep_alive (id int primary key, server bigint not null, since bigint not null) engine = memory",
-                "insert into lockstep_alive values (1, 4711, 0)"); // as the first release left it on a primary of
-        // before
+                "insert into lockstep_alive values (1, 4711, 0)");
         pair.awaitReplica();
         pair.replica().stop();
         pair.replica().start();

@@ -31,7 +31,7 @@ record Scope(int readers, int writers, int failovers, int changes, Set<Trouble> 
         MOVES_GIVEN_UP,
         /** A planned switchover, after which the cache stays warm. */
         SWITCHOVER,
-        /** Who was shown a value may refresh it. */
+        /** A reader that got a value may refresh it. */
         REFRESHES,
         /** Near caches show what they have heard of last. */
         NEAR,

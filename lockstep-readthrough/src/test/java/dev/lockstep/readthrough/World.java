@@ -85,13 +85,17 @@ record World(
      * @param asked whether it has asked for the locks at a wrong time
      */
     record Reader(
-            Reading reading, @Nullable Seen key, @Nullable Seen cache, int began, boolean asked) {
+            Reading reading,
+            @Nullable SeenEntry key,
+            @Nullable SeenEntry cache,
+            int began,
+            boolean asked) {
 
         Reader with(Reading next) {
             return new Reader(next, null, null, began, asked);
         }
 
-        Reader with(Reading same, @Nullable Seen atKey, @Nullable Seen atCache) {
+        Reader with(Reading same, @Nullable SeenEntry atKey, @Nullable SeenEntry atCache) {
             return same == reading && atKey == key && atCache == cache
                     ? this
                     : new Reader(same, atKey, atCache, began, asked);
@@ -434,8 +438,8 @@ record World(
         Reading old = reader.reading();
         String atKey = old.atKey() == null ? null : change.of(old.atKey(), KEY);
         String atCache = old.atCache() == null ? null : change.of(old.atCache(), CACHE);
-        Seen key = changed(reader.key(), change, KEY);
-        Seen cache = changed(reader.cache(), change, CACHE);
+        SeenEntry key = changed(reader.key(), change, KEY);
+        SeenEntry cache = changed(reader.cache(), change, CACHE);
         if (Objects.equals(atKey, old.atKey()) && Objects.equals(atCache, old.atCache())) {
             return key == reader.key() && cache == reader.cache() ? reader : reader.with(old, key, cache);
         }
@@ -443,11 +447,11 @@ record World(
         return reader.with(reading, key, cache);
     }
 
-    private static @Nullable Seen changed(@Nullable Seen seen, Change change, int cell) {
+    private static @Nullable SeenEntry changed(@Nullable SeenEntry seen, Change change, int cell) {
         if (seen == null || seen.text() == null) {
             return seen;
         }
         String text = change.of(seen.text(), cell);
-        return text.equals(seen.text()) ? seen : new Seen(text, seen.history());
+        return text.equals(seen.text()) ? seen : new SeenEntry(text, seen.history());
     }
 }

@@ -35,7 +35,8 @@ record Writers(Scope scope, Gates gates) {
                 if (scope.has(Mistake.READS_GATE_BEFORE_LOCK) && writer.gate() == null) {
                     readsGate(world, i, steps);
                 } else {
-                    Writer next = new Writer(writing.told(), writer.clears(), !late, Map.of(), writer.gate(), Set.of());
+                    Writer next =
+                            new Writer(writing.after(), writer.clears(), !late, Map.of(), writer.gate(), Set.of());
                     steps.to(with(world, i, next), "writer %s " + (late ? "has changed its rows" : "locks"), i);
                 }
             }
@@ -54,7 +55,7 @@ record Writers(Scope scope, Gates gates) {
                 boolean changes = !closed.equals(world.gate());
                 if (!changes || world.version() < scope.changes()) {
                     World after = changes ? world.withGate(closed) : world;
-                    Writer next = waiting(world, writer.with(writing.told(gates.belief(after.gate()))));
+                    Writer next = waiting(world, writer.with(writing.after(gates.belief(after.gate()))));
                     steps.to(with(after, i, next), "writer %s closes the gate", i);
                 }
             }
@@ -69,7 +70,7 @@ record Writers(Scope scope, Gates gates) {
         }
     }
 
-    /** Who begins to wait does so for all near caches, too. */
+    /** A writer that begins to wait does so for all near caches, too. */
     private Writer waiting(World world, Writer writer) {
         if (writer.writing().next() != Writing.Step.WAIT) {
             return writer;
@@ -92,14 +93,14 @@ record Writers(Scope scope, Gates gates) {
         return after;
     }
 
-    /** Who waits for a belief to end waits no longer than that. */
+    /** A writer that waits for older gates to expire waits no longer than that. */
     private World with(World world, int i, Writer writer) {
         boolean hasWaited = writer.writing().next() == Writing.Step.WAIT
                 && writer.nears().isEmpty()
                 && (scope.has(Mistake.DOES_NOT_WAIT)
                         || world.gates().size() == 1
                         || world.oldestBelieved() >= writer.writing().since());
-        Writer next = hasWaited ? writer.with(writer.writing().told()) : writer;
+        Writer next = hasWaited ? writer.with(writer.writing().after()) : writer;
         return world.withWriters(World.replaced(world.writers(), i, next));
     }
 
@@ -136,7 +137,7 @@ record Writers(Scope scope, Gates gates) {
         answered(world, i, world.writers().get(i).histories(), world.gate(), steps, "writer %s reads the gate", i);
     }
 
-    /** The protocol is told when both answers are there: of Redis and of the gate. */
+    /** The protocol continues when both Redis and the gate have answered. */
     private void answered(
             World world,
             int i,
@@ -151,7 +152,8 @@ record Writers(Scope scope, Gates gates) {
                 && writing.next() == Writing.Step.DELETE
                 && histories.keySet().containsAll(writing.slots());
         Writer next = whole
-                ? waiting(world, writer.with(writing.told(histories, gates.belief(gate), !histories.containsValue(""))))
+                ? waiting(
+                        world, writer.with(writing.after(histories, gates.belief(gate), !histories.containsValue(""))))
                 : new Writer(writing, writer.clears(), writer.locks(), histories, gate, Set.of());
         steps.to(with(world, i, next), what, details);
     }

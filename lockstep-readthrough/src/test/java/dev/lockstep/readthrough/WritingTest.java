@@ -10,46 +10,46 @@ import org.junit.jupiter.api.Test;
 /** What a driver does in the cases that it meets every day. {@link ProtocolIT} has all others. */
 class WritingTest {
 
-    private static final Belief BELIEF = Belief.first(GateState.parse("0:n1:aa 100:n2:bb"), 10, 20);
+    private static final KnownGate BELIEF = KnownGate.first(GateState.parse("0:n1:aa 100:n2:bb"), 10, 20);
 
-    private final Writing locked = Writing.of(Set.of(5, 105)).told();
+    private final Writing locked = Writing.of(Set.of(5, 105)).after();
 
     @Test
     void commitsOnceAllIsDeletedWhereTheGateSays() {
         assertThat(Writing.of(Set.of(5, 105)).next()).isEqualTo(Step.LOCK);
         assertThat(locked.next()).isEqualTo(Step.DELETE);
-        Writing deleted = locked.told(Map.of(5, "aa", 105, "bb"), BELIEF, true);
+        Writing deleted = locked.after(Map.of(5, "aa", 105, "bb"), BELIEF, true);
         assertThat(deleted.next()).isEqualTo(Step.WAIT);
         assertThat(deleted.since()).isEqualTo(20);
-        assertThat(deleted.told().next()).isEqualTo(Step.COMMIT);
+        assertThat(deleted.after().next()).isEqualTo(Step.COMMIT);
     }
 
     @Test
     void deletesAgainWhatWasDeletedElsewhere() {
-        Writing half = locked.told(Map.of(5, "aa", 105, "cc"), BELIEF, true);
+        Writing half = locked.after(Map.of(5, "aa", 105, "cc"), BELIEF, true);
         assertThat(half.next()).isEqualTo(Step.DELETE);
         assertThat(half.slots()).containsExactly(105);
-        Belief changed = BELIEF.told(GateState.parse("0:n1:aa 100:n3:cc"), 30, 40);
-        Writing done = half.told(Map.of(), changed, true);
+        KnownGate changed = BELIEF.after(GateState.parse("0:n1:aa 100:n3:cc"), 30, 40);
+        Writing done = half.after(Map.of(), changed, true);
         assertThat(done.next()).as("nothing older bears the new number").isEqualTo(Step.WAIT);
         assertThat(done.since()).isEqualTo(40);
     }
 
     @Test
     void closesTheGateIfRedisStaysAway() {
-        Writing tired = locked.told(Map.of(5, "aa"), BELIEF, false);
+        Writing tired = locked.after(Map.of(5, "aa"), BELIEF, false);
         assertThat(tired.next()).isEqualTo(Step.CLOSE);
         assertThat(tired.slots()).containsExactly(105);
         GateState closed = GateDecision.away(BELIEF.gate(), tired.slots(), "n3");
-        assertThat(tired.told(BELIEF.told(closed, 30, 40)).next()).isEqualTo(Step.WAIT);
-        assertThat(tired.told(BELIEF).next())
+        assertThat(tired.after(BELIEF.after(closed, 30, 40)).next()).isEqualTo(Step.WAIT);
+        assertThat(tired.after(BELIEF).next())
                 .as("somebody else has changed another slot")
                 .isEqualTo(Step.DELETE);
     }
 
     @Test
     void needsNoRedisWhereTheGateIsClosed() {
-        assertThat(locked.told(Map.of(), Belief.first(GateState.NEW, 10, 20), true)
+        assertThat(locked.after(Map.of(), KnownGate.first(GateState.NEW, 10, 20), true)
                         .next())
                 .isEqualTo(Step.WAIT);
     }

@@ -3,12 +3,12 @@ package dev.lockstep.readthrough;
 import java.sql.Connection;
 import java.sql.SQLException;
 
-/** What a connection sees: the newest commits with each statement, or what was there when its transaction began. */
-final class Snapshots {
+/** Checks whether a connection sees the newest commits with each statement, or a snapshot of its transaction. */
+final class IsolationChecks {
 
-    private Snapshots() {}
+    private IsolationChecks() {}
 
-    /** For a writer's locks, which last as long as his transaction. */
+    /** For a writer's locks, which last as long as its transaction. */
     static void mustBeInTransaction(Connection connection) throws SQLException {
         if (connection.getAutoCommit()) {
             throw new DatabaseException(
@@ -18,7 +18,7 @@ final class Snapshots {
         }
     }
 
-    /** For questions and the gate, which must see what is committed now, and leave no lock behind. */
+    /** For reads of the locks and the gate, which must see what is committed now, and leave no lock behind. */
     static void mustBeInAutocommit(Connection connection) throws SQLException {
         if (!connection.getAutoCommit()) {
             throw new DatabaseException(
@@ -29,9 +29,9 @@ final class Snapshots {
     }
 
     /**
-     * Whether others may be shown what is loaded here next: whether it is what is committed now. With READ UNCOMMITTED it may
-     * never be committed. In a transaction of a higher isolation (MySQL's default is one) it may be older; a snapshot does not
-     * say when it was taken, so each one counts as old.
+     * Whether the next load on this connection sees exactly what is committed now, and so may be cached. With READ UNCOMMITTED
+     * it may never be committed. In a transaction of a higher isolation (MySQL's default is one) it may be older; a snapshot
+     * does not say when it was taken, so each one counts as old.
      */
     static boolean isNewest(Connection load) throws SQLException {
         int isolation = load.getTransactionIsolation();
@@ -39,7 +39,7 @@ final class Snapshots {
                 || (isolation > Connection.TRANSACTION_READ_COMMITTED && load.getAutoCommit());
     }
 
-    /** For a load whose value others will be shown. */
+    /** For a load whose value will be cached. */
     static void mustBeNewest(Connection load) throws SQLException {
         if (!isNewest(load)) {
             throw new DatabaseException(

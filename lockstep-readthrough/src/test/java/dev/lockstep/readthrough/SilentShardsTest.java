@@ -5,18 +5,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
-class SilenceTest {
+class SilentShardsTest {
 
     private static final GateState.Statement ONE = new GateState.Statement(0, "n1", "A");
     private static final GateState.Statement OTHER = new GateState.Statement(100, "n2", "B");
 
     private long now;
-    private final Silence silence = new Silence(() -> now);
+    private final SilentShards silence = new SilentShards(() -> now);
 
     private void waitedInVain(GateState.Statement statement, long millis) {
         long since = now;
         now += TimeUnit.MILLISECONDS.toNanos(millis);
-        silence.heard(statement, Seen.NOTHING, since);
+        silence.heard(statement, SeenEntry.NOTHING, since);
     }
 
     @Test
@@ -30,7 +30,7 @@ class SilenceTest {
         now += TimeUnit.MILLISECONDS.toNanos(200);
         assertThat(silence.isAt(ONE, ONE)).as("one tries").isFalse();
         assertThat(silence.isAt(ONE, ONE)).as("the others wait for him").isTrue();
-        silence.heard(ONE, new Seen(null, "A"), now);
+        silence.heard(ONE, new SeenEntry(null, "A"), now);
         assertThat(silence.isAt(ONE, ONE)).isFalse();
     }
 

@@ -6,11 +6,8 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
-/**
- * Which parts of Redis have not answered in time. For a moment nobody waits for them again, but asks the database at once; then
- * one read tries.
- */
-final class Silence {
+/** The shards that have not answered in time. Reads skip them for a moment, and then one read tries again. */
+final class SilentShards {
 
     private static final long MOMENT = TimeUnit.MILLISECONDS.toNanos(200);
     private static final long LONG = TimeUnit.MILLISECONDS.toNanos(50);
@@ -18,7 +15,7 @@ final class Silence {
     private final LongSupplier clock;
     private final Map<String, Long> until = new ConcurrentHashMap<>();
 
-    Silence(LongSupplier clock) {
+    SilentShards(LongSupplier clock) {
         this.clock = clock;
     }
 
@@ -32,12 +29,12 @@ final class Silence {
         if (end == null || now - end < 0) {
             return end != null;
         }
-        // Who puts the next moment there tries; the others wait for what he finds.
+        // The thread that extends the pause tries Redis; the others keep skipping it.
         return !until.replace(statement.history(), end, now + MOMENT);
     }
 
-    /** An answer to a question that was waited for since then. */
-    void heard(Statement statement, Seen seen, long since) {
+    /** Records the outcome of a command that was sent at {@code since}. */
+    void heard(Statement statement, SeenEntry seen, long since) {
         if (!seen.history().isEmpty()) {
             if (!until.isEmpty()) {
                 until.remove(statement.history());

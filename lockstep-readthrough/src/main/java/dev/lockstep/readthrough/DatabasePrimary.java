@@ -13,23 +13,23 @@ import java.util.function.LongSupplier;
 /**
  * The server that has the writers' locks, and whether it is the one that answers a load.
  *
- * <p>Each load asks, since a server may become a replica while its connections stay open. The question looks like a plain read, so that
- * a proxy sends it where it sends the load. Once a proxy is seen to split reads from writes, it may do so for each statement: from
- * then on each load runs in a transaction that the proxy takes for a writer's.
+ * <p>Each load checks this, since a server may become a replica while its connections stay open. The query looks like a plain read, so
+ * that a proxy sends it where it sends the load. Once a proxy is seen to split reads from writes, it may do so for each statement:
+ * from then on each load runs in a transaction that the proxy takes for a writer's.
  *
  * <p>Caches that are soon equal have no locks and no gate. For them the primary is the last server that was seen to accept writes.
  */
-final class Primary {
+final class DatabasePrimary {
 
     /** Where the reads of a connection go. */
     enum Route {
         PRIMARY,
-        /** To a primary of before: a new connection will do better. */
+        /** To a former primary: a new connection will do better. */
         DEMOTED,
         ELSEWHERE
     }
 
-    /** A proxy that sends a fifth of the statements to replicas passes so many questions once in 1,000 times. */
+    /** A proxy that sends a fifth of the statements to replicas passes this many probes once in 1,000 times. */
     private static final int PROBES = 32;
     /** For each switchover. More than pools have, and an end if new connections lead to that server, too. */
     private static final int MOST_DISCARDED = 256;
@@ -37,7 +37,7 @@ final class Primary {
     private static final long DOUBT = TimeUnit.HOURS.toNanos(1);
 
     /** How often a connection is ended to find the next primary, while the last one only reads. */
-    private static final long SEARCH = Belief.LASTS / 3;
+    private static final long SEARCH = KnownGate.LASTS / 3;
 
     private record Answer(String server, boolean onlyReads) {}
 
@@ -59,7 +59,7 @@ final class Primary {
     private volatile long searchedAt;
 
     /** @param hasGate whether a gate calls {@link #isAt}, and looks for the next primary */
-    Primary(Database database, LongSupplier clock, boolean hasGate) {
+    DatabasePrimary(Database database, LongSupplier clock, boolean hasGate) {
         this.hasGate = hasGate;
         searchedAt = clock.getAsLong() - SEARCH;
         this.database = database;
@@ -85,7 +85,7 @@ final class Primary {
         server = now;
     }
 
-    /** Looks for a proxy that chooses a server for each statement, before a load can pass its question by luck. */
+    /** Looks for a proxy that chooses a server for each statement, before a load can pass its check by luck. */
     boolean probe(Connection connection) throws SQLException {
         String expected = askAsWriter(connection).server;
         for (int i = 0; i < PROBES && !split; i++) {
@@ -130,8 +130,8 @@ final class Primary {
             load.rollback();
             load.setAutoCommit(true);
         }
-        if (isPrimary(reads)
-                || server.isEmpty()) { // an application that never met a primary has chosen to load from a replica
+        // An application that never saw a primary has chosen to load from a replica.
+        if (isPrimary(reads) || server.isEmpty()) {
             return Route.PRIMARY;
         }
         if (reads.onlyReads && isWorthDiscarding(reads.server)) {

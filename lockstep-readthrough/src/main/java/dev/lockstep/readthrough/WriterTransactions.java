@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
  *
  * <p>A writer holds a connection of the application's pool, so it never waits for another one.
  */
-final class Transactions {
+final class WriterTransactions {
 
     /**
      * What the first writer on a physical connection has found. Asking again would add a tenth to each write.
@@ -36,7 +36,7 @@ final class Transactions {
 
     private volatile boolean readsWithLocks;
 
-    Transactions(DatabaseGate gate, LongSupplier clock) {
+    WriterTransactions(DatabaseGate gate, LongSupplier clock) {
         this.gate = gate;
         this.clock = clock;
         database = gate.database();
@@ -67,7 +67,7 @@ final class Transactions {
      * @return what the gate said after that; null if it could not be read in the same round trip
      */
     @Nullable
-    Belief hold(Connection transaction, Map<Integer, List<Cell>> changed, Runnable unwritten) throws SQLException {
+    KnownGate hold(Connection transaction, Map<Integer, List<Cell>> changed, Runnable unwritten) throws SQLException {
         gate.mustBeOpen();
         BitSet locks = budget.choose(Sql.borrowed(transaction), changed);
         Connection physical = Sql.physical(transaction);
@@ -101,7 +101,7 @@ final class Transactions {
     }
 
     /** What the gate says now: by the cache's own connection, or by the writer's while that one is missing. */
-    Belief read(Connection transaction) throws SQLException {
+    KnownGate read(Connection transaction) throws SQLException {
         try {
             return gate.fresh();
         } catch (SQLException lost) {
@@ -121,7 +121,7 @@ final class Transactions {
 
     private String readWithin(Connection transaction) throws SQLException {
         // Only a locking read looks past a snapshot. It keeps the gate from being changed until the commit.
-        String lock = Snapshots.isNewest(transaction)
+        String lock = IsolationChecks.isNewest(transaction)
                 ? ""
                 : switch (database) {
                     case POSTGRESQL -> " for share";
@@ -131,7 +131,7 @@ final class Transactions {
         try {
             return Sql.text(transaction, state + lock);
         } catch (SQLException e) {
-            throw Refusals.explained(database, e);
+            throw SqlErrors.explained(database, e);
         }
     }
 }

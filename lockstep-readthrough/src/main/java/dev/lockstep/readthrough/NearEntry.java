@@ -5,13 +5,13 @@ import java.nio.ByteBuffer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A text of Redis as a near cache has it: the value is made of it once, when it is first shown. Thread-safe.
+ * A Redis entry in a near cache. Its value is decoded once, on the first hit. Thread-safe.
  *
  * @param <V> type of the values
  */
-final class NearText<V> {
+final class NearEntry<V> {
 
-    /** What it says before the payload; all of it if it is no value. */
+    /** The text before the payload; the whole text if the entry is no value. */
     final String head;
 
     final long dueAt;
@@ -21,13 +21,13 @@ final class NearText<V> {
     /** The stamp of the key for which the value was made; null before that. */
     private volatile @Nullable String madeFor;
 
-    private NearText(String text) {
+    private NearEntry(String text) {
         head = Entry.head(text);
         payload = text.substring(head.length());
         dueAt = Payload.dueAt(payload);
     }
 
-    /** Makes the value, once, and says whether it is that of this key. Fails as {@link Payload#checked} does. */
+    /** Decodes the value once, and returns whether it belongs to this key. Fails as {@link Payload#checked} does. */
     boolean make(String key, ValueCodec<V> codec) {
         if (madeFor == null) {
             synchronized (this) {
@@ -41,32 +41,32 @@ final class NearText<V> {
         return key.equals(madeFor);
     }
 
-    /** The value that was made; null if the key has none. */
+    /** The decoded value; null if the key has none. */
     @Nullable
     V value() {
         return value;
     }
 
     /** Nothing is written through a near cache. */
-    static <V> RedisCodec<String, NearText<V>> codec() {
+    static <V> RedisCodec<String, NearEntry<V>> codec() {
         return new RedisCodec<>() {
             @Override
             public String decodeKey(ByteBuffer bytes) {
-                return Texts.CODEC.decodeKey(bytes);
+                return RedisEntries.CODEC.decodeKey(bytes);
             }
 
             @Override
             public ByteBuffer encodeKey(String key) {
-                return Texts.CODEC.encodeKey(key);
+                return RedisEntries.CODEC.encodeKey(key);
             }
 
             @Override
-            public NearText<V> decodeValue(ByteBuffer bytes) {
-                return new NearText<>(Texts.CODEC.decodeValue(bytes));
+            public NearEntry<V> decodeValue(ByteBuffer bytes) {
+                return new NearEntry<>(RedisEntries.CODEC.decodeValue(bytes));
             }
 
             @Override
-            public ByteBuffer encodeValue(NearText<V> value) {
+            public ByteBuffer encodeValue(NearEntry<V> value) {
                 throw new UnsupportedOperationException("Only for reading");
             }
         };

@@ -3,10 +3,10 @@ package dev.lockstep.readthrough;
 import dev.lockstep.readthrough.DatabaseException.Reason;
 import java.sql.SQLException;
 
-/** What a database refuses for a reason that lasts, in words that say what to do about it. */
-final class Refusals {
+/** Turns a database's lasting errors into exceptions that have a reason and say what to do. */
+final class SqlErrors {
 
-    private Refusals() {}
+    private SqlErrors() {}
 
     /** The same exception, or a better one if the reason is known to be the tables, the rights or a replica. */
     static SQLException explained(Database database, SQLException refusal) {
@@ -52,7 +52,15 @@ final class Refusals {
         return readOnly ? new DatabaseException(Reason.REPLICA, onlyReads(said(refusal)), refusal) : refusal;
     }
 
-    /** This connection leads to a copy of the database, which nobody's locks reach. */
+    /** A table lacks rows that the migration inserts. */
+    static DatabaseException rowsMissing(Database database, String seenAndExpected) {
+        return new DatabaseException(
+                Reason.TABLE_MISSING,
+                seenAndExpected + " Run the migration for " + database + " again, " + database.migrationFile()
+                        + " in the jar of lockstep-readthrough: it adds what is missing.");
+    }
+
+    /** This connection leads to a copy of the database, which does not see the writers' locks. */
     static DatabaseException replica() {
         return new DatabaseException(
                 Reason.REPLICA, onlyReads("the server says that it is a replica, or accepts no writes."));

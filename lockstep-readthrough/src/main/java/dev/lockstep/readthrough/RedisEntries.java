@@ -23,17 +23,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * What stands at keys of Redis, as {@link Entry} has it, asked for and replaced. An answer comes with the history in which it
- * was given. A call that fails, or whose slot is on the move, is answered by {@link Seen#NOTHING}.
+ * Reads, replaces and deletes a cache's {@linkplain Entry entries} in Redis. Each result names the history in which the
+ * command ran. A command that fails, or whose slot is migrating, yields {@link SeenEntry#NOTHING}.
  */
-final class Texts {
+final class RedisEntries {
 
-    /** One character for each byte, whatever anybody has put there. */
+    /** One character for each byte, whatever a key holds. */
     static final StringCodec CODEC = new StringCodec(StandardCharsets.ISO_8859_1);
 
-    private static final Duration BELIEVED = Duration.ofNanos(Belief.LASTS / 2);
+    private static final Duration BELIEVED = Duration.ofNanos(KnownGate.LASTS / 2);
 
-    /** Lays a claim if nothing is there, else tells what is: for servers before 7.0, and for what is no string. */
+    /** Sets a claim if the key is missing, else returns its text. For servers before 7.0, and for keys of other types. */
     private static final String LOOK = "local there = redis.pcall('GET', KEYS[1])"
             + " if type(there) == 'table' then return '' end"
             + " if not there then redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2]) end"
@@ -49,7 +49,7 @@ final class Texts {
     private static final String REMOVE =
             "if redis.pcall('GET', KEYS[1]) == ARGV[1] then return redis.call('DEL', KEYS[1]) end return 0";
 
-    private static final Logger log = LoggerFactory.getLogger(Texts.class);
+    private static final Logger log = LoggerFactory.getLogger(RedisEntries.class);
 
     private static final Set<String> LASTING = Set.of("NOPERM", "OOM", "MISCONF", "NOREPLICAS");
 
@@ -60,17 +60,17 @@ final class Texts {
     private volatile boolean old;
 
     /**
-     * @param cache its name, for who reads the log
+     * @param cache its name, for the log
      * @param anyHistory whether it does not matter in which history an answer was given, if only there is one
      */
-    Texts(String cache, View<?, ?> view, boolean anyHistory) {
+    RedisEntries(String cache, View<?, ?> view, boolean anyHistory) {
         this.cache = cache;
         witness = Witness.over(view.codec(CODEC));
         this.anyHistory = anyHistory;
     }
 
-    /** Lays a claim if nothing is at the key. Tells what was there before. */
-    CompletionStage<Seen> look(String key, String claim, long millis) {
+    /** Sets a claim if the key is missing. Returns what was there before. */
+    CompletionStage<SeenEntry> look(String key, String claim, long millis) {
         if (old) {
             return lookByScript(key, claim, millis);
         }
@@ -91,31 +91,31 @@ final class Texts {
                 .thenCompose(stage -> stage);
     }
 
-    private CompletionStage<Seen> lookByScript(String key, String claim, long millis) {
+    private CompletionStage<SeenEntry> lookByScript(String key, String claim, long millis) {
         return script(new ValueOutput<>(CODEC), LOOK, key, List.of(claim, "" + millis))
                 .handle(this::seen);
     }
 
-    CompletionStage<Seen> get(String key) {
+    CompletionStage<SeenEntry> get(String key) {
         return witness.believed(new Command<>(CommandType.GET, new ValueOutput<>(CODEC), key(key)), BELIEVED)
                 .handle(this::seen);
     }
 
-    /** Goes on with a reading that has to look, without a claim; null if nothing is there to be read. */
+    /** Carries out the step {@code LOOK} without setting a claim; null if there is nothing to read. */
     @Nullable
     Reading glance(Reading reading, Cell cell, Cell name) {
         if (reading.next() != Reading.Step.LOOK) {
             return null;
         }
-        CompletionStage<Seen> askedForName = get(name.key());
-        Seen value = get(cell.key()).toCompletableFuture().join();
+        CompletionStage<SeenEntry> askedForName = get(name.key());
+        SeenEntry value = get(cell.key()).toCompletableFuture().join();
         return value.text() == null
                 ? null
-                : reading.told(value, askedForName.toCompletableFuture().join());
+                : reading.after(value, askedForName.toCompletableFuture().join());
     }
 
-    /** Replaces what is expected, where null stands for nothing. Tells what is there afterwards. */
-    CompletionStage<Seen> replace(String key, @Nullable String expected, String text, long millis) {
+    /** Replaces what is expected, where null stands for nothing. Returns what is there afterwards. */
+    CompletionStage<SeenEntry> replace(String key, @Nullable String expected, String text, long millis) {
         return replace(
                 key,
                 text,
@@ -124,20 +124,22 @@ final class Texts {
                         : List.of("1", expected, text, "PX", "" + millis));
     }
 
-    /** As {@link #replace}; what is there then lives for as long as what was there. */
-    CompletionStage<Seen> exchange(String key, String expected, String text) {
+    /** As {@link #replace}, but keeps the key's expiry. */
+    CompletionStage<SeenEntry> exchange(String key, String expected, String text) {
         return replace(key, text, List.of("1", expected, text, "KEEPTTL"));
     }
 
-    private CompletionStage<Seen> replace(String key, String text, List<String> arguments) {
+    private CompletionStage<SeenEntry> replace(String key, String text, List<String> arguments) {
         return script(new ValueOutput<>(CODEC), REPLACE, key, arguments).handle((told, failure) -> {
-            Seen answer = seen(told, failure);
+            SeenEntry answer = seen(told, failure);
             String there = answer.text();
-            return there == null ? answer : new Seen(there.equals("=") ? text : there.substring(1), answer.history());
+            return there == null
+                    ? answer
+                    : new SeenEntry(there.equals("=") ? text : there.substring(1), answer.history());
         });
     }
 
-    /** Takes a claim away, if it is there. Where scripts are refused, whatever is there: at worst it is loaded once more. */
+    /** Removes a claim. If the server refuses scripts, deletes whatever is there, which costs at most one more load. */
     void remove(String key, String claim) {
         script(new IntegerOutput<>(CODEC), REMOVE, key, List.of(claim)).whenComplete((told, failure) -> {
             if (failure instanceof RedisCommandExecutionException) {
@@ -146,7 +148,7 @@ final class Texts {
         });
     }
 
-    /** Deletes keys of one slot. Answers in which history; empty if that is not known, or if they could not be deleted. */
+    /** Deletes keys of one slot, and returns in which history; empty if that is unknown, or on failure. */
     CompletionStage<String> delete(List<String> keys) {
         return witness.proven(new Command<>(
                         CommandType.DEL, new IntegerOutput<>(CODEC), new CommandArgs<>(CODEC).addKeys(keys)))
@@ -167,18 +169,18 @@ final class Texts {
         return new CommandArgs<>(CODEC).addKey(key);
     }
 
-    private Seen seen(@Nullable Testimony<?> told, @Nullable Throwable failure) {
+    private SeenEntry seen(@Nullable Testimony<?> told, @Nullable Throwable failure) {
         if (failure instanceof RedisCommandExecutionException refusal) {
             tell(String.valueOf(refusal.getMessage()));
         }
         if (failure != null || told == null || told.slotMoves()) {
-            return Seen.NOTHING;
+            return SeenEntry.NOTHING;
         }
         String history = anyHistory ? OpenGate.ANY_HISTORY : told.history();
-        return new Seen(told.value() instanceof String text ? text : null, history == null ? "" : history);
+        return new SeenEntry(told.value() instanceof String text ? text : null, history == null ? "" : history);
     }
 
-    /** Once for each reason that somebody has to remove. */
+    /** Logs once each error that an operator has to fix. */
     private void tell(String refusal) {
         String reason = refusal.split(" ", 2)[0];
         if (LASTING.contains(reason) && told.add(reason)) {

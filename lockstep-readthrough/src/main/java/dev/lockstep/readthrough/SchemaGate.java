@@ -17,12 +17,12 @@ import org.jspecify.annotations.Nullable;
  * The gate of one cache beside MySQL or MariaDB, where locks are rows, and programs with different default schemas have different tables
  * of them. Each process lists its schema in Redis, and a reader asks for the locks in all listed schemas.
  *
- * <p>A process believes the list for {@link #BELIEVED}. A writer that has just joined other schemas waits for that long. The list is
+ * <p>A process trusts the list for {@link #BELIEVED}. A writer that has just joined other schemas waits for that long. The list is
  * {@code SCHEMA@UNTIL …}, with the name in hexadecimal and milliseconds since 1970.
  */
-final class Schemas implements Gate {
+final class SchemaGate implements Gate {
 
-    private static final long BELIEVED = Belief.LASTS / 2;
+    private static final long BELIEVED = KnownGate.LASTS / 2;
     /** An entry is renewed after half of this; the other half is for long transactions, and for clocks that differ. */
     private static final long LISTED_MILLIS = TimeUnit.HOURS.toMillis(2);
 
@@ -39,15 +39,15 @@ final class Schemas implements Gate {
     private final DatabaseGate gate;
     private final Cells cells;
     private final Cell list;
-    private final Texts texts;
-    private final Sources sources;
+    private final RedisEntries entries;
+    private final TimeAndRandom sources;
     private final Warnings warnings = new Warnings();
     private volatile @Nullable Known known;
 
-    Schemas(DatabaseGate gate, Cells cells, Texts texts, Sources sources) {
+    SchemaGate(DatabaseGate gate, Cells cells, RedisEntries entries, TimeAndRandom sources) {
         this.gate = gate;
         this.cells = cells;
-        this.texts = texts;
+        this.entries = entries;
         this.sources = sources;
         list = Cell.of("lockstep:cache:" + cells + ":schemas");
     }
@@ -88,7 +88,7 @@ final class Schemas implements Gate {
                             + " If that program is gone, delete the key lockstep:cache:{}:schemas in Redis",
                     cells,
                     other,
-                    Refusals.said(e),
+                    SqlErrors.said(e),
                     cells);
             return new BitSet();
         } catch (SQLException e) {
@@ -108,7 +108,7 @@ final class Schemas implements Gate {
 
     private Known join(@Nullable Known before, long asked) {
         Long listedAt = before == null || before.others == null ? null : before.listedAt;
-        Seen seen = texts.get(list.key()).toCompletableFuture().join();
+        SeenEntry seen = entries.get(list.key()).toCompletableFuture().join();
         while (!seen.history().isEmpty()) {
             long date = sources.date().getAsLong();
             Map<String, Long> listed = parse(seen.text(), date);
@@ -124,7 +124,7 @@ final class Schemas implements Gate {
                 listedAt = null;
             }
             listed.put(gate.schema(), date + LISTED_MILLIS);
-            seen = texts.replace(list.key(), seen.text(), text(listed), LISTED_MILLIS)
+            seen = entries.replace(list.key(), seen.text(), text(listed), LISTED_MILLIS)
                     .toCompletableFuture()
                     .join();
         }

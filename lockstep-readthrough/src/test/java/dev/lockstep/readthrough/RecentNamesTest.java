@@ -5,21 +5,21 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
-class NamesTest {
+class RecentNamesTest {
 
-    private static final Seen NAME = new Seen("N0:a", "history");
+    private static final SeenEntry NAME = new SeenEntry("N0:a", "history");
 
     private final AtomicLong clock = new AtomicLong(Long.MAX_VALUE - 10);
-    private final Names names = new Names(clock::get);
+    private final RecentNames names = new RecentNames(clock::get);
 
     @Test
     void remembersANameForAMomentSinceBeforeItWasAskedFor() {
-        long asked = clock.getAndAdd(Names.REMEMBERED / 2);
+        long asked = clock.getAndAdd(RecentNames.REMEMBERED / 2);
         names.learn("cache", NAME, asked);
 
         assertThat(names.recall("cache")).isEqualTo(NAME);
         assertThat(names.recall("other")).isNull();
-        clock.set(asked + Names.REMEMBERED - 1);
+        clock.set(asked + RecentNames.REMEMBERED - 1);
         assertThat(names.recall("cache")).isEqualTo(NAME);
         clock.incrementAndGet();
         assertThat(names.recall("cache")).isNull();
@@ -27,7 +27,7 @@ class NamesTest {
 
     @Test
     void asksAgainWhereNoNameWas() {
-        names.learn("cache", Seen.NOTHING, clock.get());
+        names.learn("cache", SeenEntry.NOTHING, clock.get());
 
         assertThat(names.recall("cache")).isNull();
     }

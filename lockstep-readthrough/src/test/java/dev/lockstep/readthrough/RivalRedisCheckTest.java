@@ -2,14 +2,14 @@ package dev.lockstep.readthrough;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.lockstep.readthrough.GateDecision.Sight;
+import dev.lockstep.readthrough.GateDecision.SeenShard;
 import dev.lockstep.topology.SlotRange;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-class ContestTest {
+class RivalRedisCheckTest {
 
-    private static final List<Sight> OURS = List.of(new Sight(SlotRange.ALL, "A", null));
+    private static final List<SeenShard> OURS = List.of(new SeenShard(SlotRange.ALL, "A", null));
 
     private static GateState gate(String history) {
         return GateState.NEW.named(SlotRange.ALL, history, "n" + history);
@@ -17,7 +17,7 @@ class ContestTest {
 
     @Test
     void whoHasToNameTheSameRedisAgainAndAgainHasARival() {
-        Contest contest = new Contest();
+        RivalRedisCheck contest = new RivalRedisCheck();
         assertThat(contest.isOneTooMany(gate("B"), gate("A"), OURS))
                 .as("a failover")
                 .isFalse();
@@ -35,9 +35,9 @@ class ContestTest {
 
     @Test
     void slotsThatComeBackFromAnotherShardAreNoContest() {
-        Contest contest = new Contest();
-        List<Sight> both =
-                List.of(new Sight(new SlotRange(0, 99), "A", null), new Sight(new SlotRange(100, 16383), "B", null));
+        RivalRedisCheck contest = new RivalRedisCheck();
+        List<SeenShard> both = List.of(
+                new SeenShard(new SlotRange(0, 99), "A", null), new SeenShard(new SlotRange(100, 16383), "B", null));
         for (int round = 0; round < 9; round++) {
             assertThat(contest.isOneTooMany(gate("B"), gate("A"), both)).isFalse();
             assertThat(contest.isOneTooMany(gate("A"), gate("B"), both)).isFalse();

@@ -8,27 +8,27 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Whether others may be shown what is read by a connection of the application: whether it is committed, and as new as the
- * question for the locks. In doubt it is not.
+ * Decides whether a value that a connection of the application has read may be cached. It must be committed, and no older
+ * than the check of the locks. In doubt the answer is no.
  */
-final class Origins {
+final class ConnectionChecks {
 
-    private final Supplier<@Nullable Primary> ofGate;
+    private final Supplier<@Nullable DatabasePrimary> ofGate;
     private final LongSupplier clock;
-    private volatile @Nullable Primary withoutGate;
+    private volatile @Nullable DatabasePrimary withoutGate;
     private volatile @Nullable Database database;
     private volatile boolean unknown;
     /** Physical connections whose isolation was checked. */
     private final Map<Connection, Boolean> checked = Sql.byConnection();
 
     /** @param ofGate gives null while no cache of this database is never older */
-    Origins(Supplier<@Nullable Primary> ofGate, LongSupplier clock) {
+    ConnectionChecks(Supplier<@Nullable DatabasePrimary> ofGate, LongSupplier clock) {
         this.ofGate = ofGate;
         this.clock = clock;
     }
 
-    /** Prepares a connection that a cache has taken for its loader; see {@link Primary#lead}. */
-    Primary.Route lead(Connection load, Agreement agreement, boolean hurried) throws SQLException {
+    /** Prepares a connection that a cache has taken for its loader; see {@link DatabasePrimary#lead}. */
+    DatabasePrimary.Route lead(Connection load, Agreement agreement, boolean hurried) throws SQLException {
         if (agreement == Agreement.NEVER_OLDER) {
             if (!hurried) {
                 checkIsolationOnce(load);
@@ -36,29 +36,29 @@ final class Origins {
             return primary(load).lead(load, hurried);
         }
         try {
-            return unknown ? Primary.Route.PRIMARY : withoutGate(load).lead(load, hurried);
+            return unknown ? DatabasePrimary.Route.PRIMARY : withoutGate(load).lead(load, hurried);
         } catch (DatabaseException e) {
             unknown = true; // a cache that is soon equal works beside any database, also one that cannot be asked
-            return Primary.Route.PRIMARY;
+            return DatabasePrimary.Route.PRIMARY;
         }
     }
 
     private void checkIsolationOnce(Connection load) throws SQLException {
         Connection physical = load.unwrap(Connection.class);
         if (!checked.containsKey(physical)) {
-            Snapshots.mustBeNewest(load);
+            IsolationChecks.mustBeNewest(load);
             checked.put(physical, true);
         }
     }
 
     /** Whether there is no sign that any connection reads from a replica. */
     boolean areAllPublic() {
-        Primary gated = ofGate.get();
-        Primary known = gated == null ? withoutGate : gated;
+        DatabasePrimary gated = ofGate.get();
+        DatabasePrimary known = gated == null ? withoutGate : gated;
         return known == null || known.answersAll();
     }
 
-    /** For a transaction, or a connection in autocommit, that began to read after the question. */
+    /** For a transaction, or a connection in autocommit, that began to read after the check of the locks. */
     boolean isPublic(Connection connection) {
         try {
             return connection.getTransactionIsolation() != Connection.TRANSACTION_READ_UNCOMMITTED
@@ -69,8 +69,8 @@ final class Origins {
     }
 
     /**
-     * For a connection that was there before the question. A transaction may have written at any time, and only it may see that; so
-     * this is asked after the load.
+     * For a connection that was in use before the check of the locks. Its transaction may write at any time, and no other may see
+     * that. So callers ask this after the load.
      */
     boolean isPublicDespiteItsAge(Connection connection) {
         try {
@@ -93,17 +93,17 @@ final class Origins {
         return known;
     }
 
-    private Primary primary(Connection connection) throws SQLException {
-        Primary gated = ofGate.get();
+    private DatabasePrimary primary(Connection connection) throws SQLException {
+        DatabasePrimary gated = ofGate.get();
         return gated == null ? withoutGate(connection) : gated;
     }
 
-    private Primary withoutGate(Connection connection) throws SQLException {
+    private DatabasePrimary withoutGate(Connection connection) throws SQLException {
         Database kind = database(connection);
         synchronized (this) {
-            Primary known = withoutGate;
+            DatabasePrimary known = withoutGate;
             if (known == null) {
-                known = new Primary(kind, clock, false);
+                known = new DatabasePrimary(kind, clock, false);
                 withoutGate = known;
             }
             return known;

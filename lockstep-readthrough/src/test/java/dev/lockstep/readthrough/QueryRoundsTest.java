@@ -14,12 +14,12 @@ import java.util.concurrent.Executors;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-class RoundsTest {
+class QueryRoundsTest {
 
     private final ExecutorService threads = Executors.newCachedThreadPool();
     private final List<List<String>> asked = new CopyOnWriteArrayList<>();
     private final CountDownLatch first = new CountDownLatch(1);
-    private final Rounds<String, String> rounds = new Rounds<>(questions -> {
+    private final QueryRounds<String, String> rounds = new QueryRounds<>(questions -> {
         asked.add(questions);
         if (questions.contains("slow")) {
             first.await();

@@ -1,24 +1,24 @@
 package dev.lockstep.readthrough;
 
-import dev.lockstep.readthrough.GateDecision.Sight;
+import dev.lockstep.readthrough.GateDecision.SeenShard;
 import dev.lockstep.readthrough.GateState.Statement;
 import java.util.Collection;
 import java.util.HashMap;
 import java.util.Map;
 
 /**
- * Notices that somebody takes back in the gate what this process has named there, though Redis has not changed. Then two
- * deployments of Redis are used beside one database, and neither hears of the other's writers.
+ * Detects that another process keeps undoing what this process wrote to the gate, though Redis has not changed. Then two
+ * Redis deployments serve one database, and neither sees the deletions of the other's writers.
  */
-final class Contest {
+final class RivalRedisCheck {
 
-    /** After a failover somebody may believe for a moment in what was before. */
+    /** After a failover another process may briefly restore the old history. */
     private static final int MANY = 3;
 
     private final Map<String, Integer> named = new HashMap<>();
 
-    /** A change of the gate by this process. Says whether the same was necessary too often; once for each history. */
-    boolean isOneTooMany(GateState before, GateState after, Collection<Sight> sights) {
+    /** Counts a change of the gate by this process. Returns true, once per history, if it was needed too often. */
+    boolean isOneTooMany(GateState before, GateState after, Collection<SeenShard> sights) {
         boolean many = false;
         for (Statement now : after.statements()) {
             Statement old = before.at(now.from());

@@ -8,42 +8,42 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /**
- * What this process knows of the gate, and since when. Times are those of its own clock that never goes back.
+ * The gate's state as this process last read it. Times come from the process's monotonic clock.
  *
- * <p>It is believed for {@link #LASTS}, counted from before it was asked for. So once that time has passed since somebody else was
- * answered, nobody believes in anything older than that answer.
+ * <p>A process trusts a state for {@link #LASTS}, counted from before its query. So that long after any process got a reply, no
+ * process trusts an older state.
  *
- * @param askedAt before it was asked for
- * @param since for each number, when this process first had an answer with it, or with a closed gate before it
+ * @param askedAt the time just before the query
+ * @param since for each number, when this process first read it, or read a closed gate before it
  */
-record Belief(GateState gate, long askedAt, Map<String, Long> since) {
+record KnownGate(GateState gate, long askedAt, Map<String, Long> since) {
 
-    /** Must be shorter than a failover takes, and is asked for anew after half of it. */
+    /** Must be shorter than a failover. The process reads the gate again before this time ends. */
     static final long LASTS = Duration.ofSeconds(1).toNanos();
 
-    Belief {
+    KnownGate {
         since = Map.copyOf(since);
     }
 
     /**
-     * The first answer that this process has.
+     * The first state that this process has read.
      *
-     * @param since when it came, or earlier if the gate is known to have said the same then
+     * @param since when the reply came, or earlier if the gate is known to have been the same then
      */
-    static Belief first(GateState gate, long askedAt, long since) {
+    static KnownGate first(GateState gate, long askedAt, long since) {
         Map<String, Long> known = new HashMap<>();
         gate.statements().forEach(statement -> known.put(statement.number(), since));
         gate.leases().forEach(lease -> known.put(lease.number(), since));
-        return new Belief(gate, askedAt, known);
+        return new KnownGate(gate, askedAt, known);
     }
 
-    /** Another answer. Answers may overtake one another: of two, the one counts that was asked for later. */
-    Belief told(GateState now, long asked, long answeredAt) {
+    /** Takes another reply. Replies may overtake one another, so the one with the later query wins. */
+    KnownGate after(GateState now, long asked, long answeredAt) {
         if (asked - askedAt < 0) {
             return this;
         }
         if (now.equals(gate)) {
-            return new Belief(gate, asked, since);
+            return new KnownGate(gate, asked, since);
         }
         Map<String, Long> known = new HashMap<>();
         for (int i = 0; i < now.statements().size(); i++) {
@@ -55,12 +55,12 @@ record Belief(GateState gate, long askedAt, Map<String, Long> since) {
         for (Lease lease : now.leases()) {
             known.put(lease.number(), since.getOrDefault(lease.number(), answeredAt));
         }
-        return new Belief(now, asked, known);
+        return new KnownGate(now, asked, known);
     }
 
     /**
-     * Since when no value of these slots counts, as far as this process knows. Who opens a closed gate gives it a number that
-     * makes nobody wait again: all that is believed of these slots since then is that they are closed.
+     * Since when this process has known these slots as closed. The number that reopens them makes no writer wait again, since
+     * every state that is still trusted says that they are closed.
      */
     private long closedSince(SlotRange slots, long otherwise) {
         Long latest = null;
@@ -74,12 +74,12 @@ record Belief(GateState gate, long askedAt, Map<String, Long> since) {
         return latest == null ? otherwise : latest;
     }
 
-    /** Whether a read that begins now may go by it. */
+    /** Whether a read that begins now may trust this state. */
     boolean holds(long now) {
         return now - askedAt < LASTS;
     }
 
-    /** How long a writer has to wait before he commits, once a key of this cache is deleted; {@link Lease} says why. */
+    /** How long a writer must wait between deleting a key of this cache and its commit; {@link Lease} says why. */
     long nearNanos(int cache, long now) {
         Lease lease = gate.lease(cache);
         if (lease == null) {
@@ -88,7 +88,7 @@ record Belief(GateState gate, long askedAt, Map<String, Long> since) {
         return isKnownFor(LASTS, lease, now) ? TimeUnit.MILLISECONDS.toNanos(lease.millis()) : Lease.LONGEST.toNanos();
     }
 
-    /** Whether all writers wait for near caches that show what is deleted for so long. */
+    /** Whether all writers wait long enough for a near cache with a lease of this length. */
     boolean allowsNear(int cache, long nanos, long now) {
         Lease lease = gate.lease(cache);
         return lease != null

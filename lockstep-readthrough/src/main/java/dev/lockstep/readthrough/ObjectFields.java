@@ -11,8 +11,8 @@ import java.util.Optional;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
-/** Looks into the application's objects: keys and values. The classes of the JDK are taken as a whole. */
-final class Fields {
+/** Reads the fields of the application's keys and values. It does not look into classes of the JDK. */
+final class ObjectFields {
 
     private static final ClassValue<List<Field>> OF = new ClassValue<>() {
         @Override
@@ -30,7 +30,7 @@ final class Fields {
         }
     };
 
-    private Fields() {}
+    private ObjectFields() {}
 
     /** Whether this class has no fields that belong to the application. */
     static boolean isWhole(Class<?> type) {

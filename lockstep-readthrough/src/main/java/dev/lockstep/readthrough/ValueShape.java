@@ -12,10 +12,10 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * A number for the fields of a value's classes: their names and types. It changes when a release of the application adds, renames or
- * removes a field. Most codecs read the older value without a word, and leave the new field null.
+ * A hash of the fields of a value's classes: their names and types. It changes when a release of the application adds, renames or
+ * removes a field. Most codecs read the older value without an error, and leave the new field null.
  */
-final class Shape {
+final class ValueShape {
 
     /** @param flat whether no field can hold another object of the application */
     private record Kind(long number, boolean flat) {}
@@ -23,7 +23,7 @@ final class Shape {
     private static final ClassValue<Kind> KINDS = new ClassValue<>() {
         @Override
         protected Kind computeValue(Class<?> type) {
-            List<Field> fields = Fields.of(type);
+            List<Field> fields = ObjectFields.of(type);
             String text = fields.stream()
                     .map(field -> field.getName() + " " + field.getType().getSimpleName())
                     .sorted()
@@ -39,11 +39,11 @@ final class Shape {
         }
     };
 
-    private Shape() {}
+    private ValueShape() {}
 
-    /** Whether it can have no shape, as numbers and texts. */
+    /** Whether the value has no fields of the application, like numbers and strings. */
     private static boolean isPlain(Object value) {
-        return value instanceof String || (Fields.isWhole(value.getClass()) && !Fields.isContainer(value));
+        return value instanceof String || (ObjectFields.isWhole(value.getClass()) && !ObjectFields.isContainer(value));
     }
 
     /**
@@ -53,7 +53,7 @@ final class Shape {
      */
     static long of(Object value) {
         Kind outer = KINDS.get(value.getClass());
-        if (outer.flat && !Fields.isContainer(value)) {
+        if (outer.flat && !ObjectFields.isContainer(value)) {
             return outer.number;
         }
         Set<Kind> kinds = new HashSet<>();
@@ -64,7 +64,7 @@ final class Shape {
             Object next = open.pop();
             Kind kind = KINDS.get(next.getClass());
             kinds.add(kind);
-            if ((!kind.flat || Fields.isContainer(next)) && seen.add(next)) {
+            if ((!kind.flat || ObjectFields.isContainer(next)) && seen.add(next)) {
                 addParts(next, open);
             }
         }
@@ -73,7 +73,7 @@ final class Shape {
 
     private static void addParts(Object whole, Deque<Object> open) {
         try {
-            for (Object part : Fields.parts(whole)) {
+            for (Object part : ObjectFields.parts(whole)) {
                 if (part != null && !isPlain(part)) {
                     open.add(part);
                 }

@@ -6,24 +6,29 @@ import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The claims that this process has in Redis while it loads. A claim is short, so that a process that dies keeps no key from being filled
  * for long; it is renewed while its load goes on, up to the cache's longest load.
  */
-final class Claims {
+final class OwnClaims {
 
     private static final Executor LATER = CompletableFuture.delayedExecutor(1, TimeUnit.SECONDS, Runnable::run);
 
     private record Claim(String text, long since, CompletableFuture<Void> ended) {}
 
-    private final Parts<?, ?> parts;
+    private final CacheSpec<?> spec;
+    private final RedisEntries entries;
+    private final LongSupplier clock;
     private final ConcurrentMap<String, Claim> claims = new ConcurrentHashMap<>();
     private final AtomicBoolean scheduled = new AtomicBoolean();
 
-    Claims(Parts<?, ?> parts) {
-        this.parts = parts;
+    OwnClaims(CacheSpec<?> spec, RedisEntries entries, LongSupplier clock) {
+        this.spec = spec;
+        this.entries = entries;
+        this.clock = clock;
     }
 
     void laid(String key, String text, long now) {
@@ -34,7 +39,7 @@ final class Claims {
         schedule();
     }
 
-    /** The value is on its way to Redis, or will not come. */
+    /** Ends a claim: its value is on the way to Redis, or will not come. */
     void end(String key, String text) {
         Claim claim = claims.get(key);
         if (claim != null && claim.text.equals(text) && claims.remove(key, claim)) {
@@ -57,15 +62,15 @@ final class Claims {
 
     private void renew() {
         scheduled.set(false);
-        long now = parts.sources().clock().getAsLong();
-        long claimMillis = parts.spec().claimMillis();
+        long now = clock.getAsLong();
+        long claimMillis = spec.claimMillis();
         claims.forEach((key, claim) -> {
             long age = TimeUnit.NANOSECONDS.toMillis(now - claim.since);
-            long left = parts.spec().longestLoadMillis() - age;
+            long left = spec.longestLoadMillis() - age;
             if (left <= 0) {
                 end(key, claim.text);
             } else if (age > claimMillis / 3) {
-                parts.texts().replace(key, claim.text, claim.text, Math.min(left, claimMillis));
+                entries.replace(key, claim.text, claim.text, Math.min(left, claimMillis));
             }
         });
         schedule();
