@@ -8,10 +8,10 @@ import org.springframework.data.redis.connection.RedisClusterConnection;
 import org.springframework.data.redis.connection.RedisConnection;
 
 /**
- * Commands on keys of several slots that Redis Cluster refuses, such as RENAME and SUNION: Spring Data composes them of others,
- * and its own connection to the cluster does so here.
+ * Runs the commands that Redis Cluster refuses for keys of several slots, such as RENAME and SUNION. Spring Data's own cluster
+ * connection composes them of other commands.
  *
- * @param connection what calls are made on
+ * @param connection the connection that the application calls
  * @param cluster opens Spring's own connection; it does not wait for a failover
  */
 record AcrossSlots(RedisConnection connection, Supplier<RedisClusterConnection> cluster) {
@@ -21,18 +21,18 @@ record AcrossSlots(RedisConnection connection, Supplier<RedisClusterConnection> 
         T of(RedisClusterConnection other);
     }
 
-    /** The same commands, which are called again there if they were refused here: nothing of them was executed then. */
+    /** Wraps the commands so that a refused call, which has executed nothing, is repeated on Spring's connection. */
     <T> T also(Class<T> type, T commands, Kind<T> kind) {
-        return StandIn.of(type, (method, arguments) -> {
+        return InterfaceProxy.of(type, (method, arguments) -> {
             try {
-                return StandIn.pass(commands, method, arguments);
+                return InterfaceProxy.pass(commands, method, arguments);
             } catch (DataAccessException e) {
                 if (!isForSeveralSlots(e)) {
                     throw e;
                 }
             }
             try (RedisClusterConnection other = cluster.get()) {
-                return StandIn.pass(kind.of(other), method, arguments);
+                return InterfaceProxy.pass(kind.of(other), method, arguments);
             }
         });
     }
@@ -41,6 +41,6 @@ record AcrossSlots(RedisConnection connection, Supplier<RedisClusterConnection> 
         return failure.getCause() instanceof RefusedException
                 && !connection.isPipelined()
                 && !connection.isQueueing()
-                && !(Thread.currentThread() instanceof FastThreadLocalThread); // refused since it would block that
+                && !(Thread.currentThread() instanceof FastThreadLocalThread); // it would block the event loop
     }
 }

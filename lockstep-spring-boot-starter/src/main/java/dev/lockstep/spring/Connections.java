@@ -25,7 +25,7 @@ final class Connections {
         this.waiting = view.within(patience);
     }
 
-    /** The same, for calls that end within this time. */
+    /** The same connections, for calls that must end within this time. */
     Connections within(Duration time) {
         Connections made = hurried.get(time);
         return made != null ? made : hurried.computeIfAbsent(time, any -> new Connections(view.within(any), any));
@@ -36,12 +36,12 @@ final class Connections {
         return in(shared, view, codec);
     }
 
-    /** For those that may. */
+    /** For calls that may wait in the server. */
     <K, V> StatefulRedisConnection<K, V> patient(RedisCodec<K, V> codec) {
         return in(patient, waiting, codec);
     }
 
-    /** The same for one caller, which may close it. */
+    /** As {@link #patient}, but for one caller, which may close it. */
     StatefulRedisConnection<byte[], byte[]> ownPatient() {
         return waiting.bytes().connection();
     }
@@ -53,7 +53,7 @@ final class Connections {
         return own;
     }
 
-    /** Replaces one that the application has closed by way of getNativeConnection(). */
+    /** Replaces a connection that the application has closed by way of getNativeConnection(). */
     @SuppressWarnings("unchecked")
     private static <K, V> StatefulRedisConnection<K, V> in(
             Map<RedisCodec<?, ?>, StatefulRedisConnection<?, ?>> made,

@@ -18,7 +18,7 @@ final class FactorySession {
     private final LockstepConnectionFactory factory;
     private final SessionServers servers;
     private final Session session;
-    private final Set<SeenPart> taken = new HashSet<>();
+    private final Set<TokenPart> taken = new HashSet<>();
     private @Nullable Connections connections;
     private boolean judged;
     private boolean replicasMayAnswer;
@@ -45,14 +45,14 @@ final class FactorySession {
         return judged;
     }
 
-    /** Continues from the parts that are its own. In doubt the primary answers: a foreign position would count as a rollback. */
-    void judge(Collection<SeenPart> parts, SessionFactories factories) {
+    /** Continues from its own parts. In doubt the primary answers: a foreign position would count as a rollback. */
+    void judge(Collection<TokenPart> parts, SessionFactories factories) {
         if (!servers.areKnown()) {
             return; // to continue now would mean to wait for them
         }
         boolean untold = false;
         boolean stranger = false;
-        for (SeenPart part : parts) {
+        for (TokenPart part : parts) {
             if (servers.own(part)) {
                 untold |= part.isUntold();
                 if (taken.add(part)) {
@@ -72,23 +72,23 @@ final class FactorySession {
         judged = true;
     }
 
-    /** The parts that it continues from. */
-    List<SeenPart> taken() {
+    /** The parts that this session continues from. */
+    List<TokenPart> taken() {
         return List.copyOf(taken);
     }
 
-    /** Null if it has seen nothing. May wait for a server, but only once in vain. */
+    /** Null if it has seen nothing. May wait for a server, but not again after a failure. */
     @Nullable
-    SeenPart seen() {
+    TokenPart seen() {
         if (!waitedInVain) {
             try {
                 var positions = TokenText.positions(session.token());
-                return positions.isEmpty() ? null : new SeenPart(servers.id(), positions);
+                return positions.isEmpty() ? null : new TokenPart(servers.id(), positions);
             } catch (RedisException e) {
                 log.debug("What a request has seen is not known yet: {}", e.getMessage());
                 waitedInVain = true;
             }
         }
-        return SeenPart.untold(servers.id());
+        return TokenPart.untold(servers.id());
     }
 }

@@ -16,8 +16,8 @@ import org.springframework.data.redis.connection.lettuce.LettuceConnection.Pipel
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
 /**
- * The getters and setters of an exchanged factory. The factory that was there before keeps the settings. Those that Lockstep has
- * connected with cannot change, since sessions and near caches belong to these servers and this database.
+ * The getters and setters of a replaced factory. The original factory keeps the settings. Those that Lockstep has connected with
+ * cannot change, since sessions and near caches belong to these servers and this database.
  */
 @SuppressWarnings("deprecation") // applications still call them
 abstract class FactorySettings extends LettuceConnectionFactory {

@@ -13,12 +13,12 @@ import org.slf4j.LoggerFactory;
 import org.springframework.data.redis.connection.RedisServerCommands;
 
 /**
- * What the application wants its servers to tell of their keys, such as that one has expired: the setting {@code
- * notify-keyspace-events}, which Spring Session and Redis repositories make when the application starts. Thread-safe.
+ * Keeps {@code notify-keyspace-events} set across failovers. Spring Session and Redis repositories set it when the
+ * application starts. Thread-safe.
  */
 final class KeyEventSetting implements LockstepListener {
-    /* Servers do not replicate their settings, so a new primary has to be told again, or sessions would end unnoticed after a
-     * failover. There it is only added to: others may have asked for more. */
+    /* Servers do not replicate their settings, so a new primary needs this one again, or sessions would end unnoticed after a
+     * failover. This class only adds flags there, since other clients may need more. */
 
     private static final Logger log = LoggerFactory.getLogger(KeyEventSetting.class);
 
@@ -27,22 +27,22 @@ final class KeyEventSetting implements LockstepListener {
     private volatile @Nullable Lockstep lockstep;
     private volatile String wanted = "";
 
-    /** Whose servers it is about. */
+    /** Sets the client whose servers get the setting. */
     void of(Lockstep those) {
         lockstep = those;
     }
 
-    /** The same commands, but that this setting is noted, and made later if there is no primary now. */
-    RedisServerCommands notedOf(RedisServerCommands commands, Arrival arrival) {
-        return StandIn.of(
+    /** Wraps the commands to remember this setting, and to apply it later if there is no primary now. */
+    RedisServerCommands notedOf(RedisServerCommands commands, PrimaryArrival arrival) {
+        return InterfaceProxy.of(
                 RedisServerCommands.class,
                 (method, arguments) -> arguments != null && NAME.equals(arguments[0])
                         ? call(commands, method, arguments, arrival)
-                        : StandIn.pass(commands, method, arguments));
+                        : InterfaceProxy.pass(commands, method, arguments));
     }
 
     private @Nullable Object call(
-            RedisServerCommands commands, Method method, @Nullable Object[] arguments, Arrival arrival)
+            RedisServerCommands commands, Method method, @Nullable Object[] arguments, PrimaryArrival arrival)
             throws Throwable {
         boolean there = arrival.isSoon();
         if (method.getName().equals("setConfig")) {
@@ -56,7 +56,7 @@ final class KeyEventSetting implements LockstepListener {
             noted.setProperty(NAME, wanted);
             return noted;
         }
-        return StandIn.pass(commands, method, arguments);
+        return InterfaceProxy.pass(commands, method, arguments);
     }
 
     @Override

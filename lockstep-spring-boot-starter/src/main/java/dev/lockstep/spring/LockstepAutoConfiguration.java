@@ -29,8 +29,8 @@ import org.springframework.data.redis.connection.RedisConnectionFactory;
 public class LockstepAutoConfiguration {
 
     @Bean
-    static FactoryExchange lockstepFactoryExchange(ConfigurableListableBeanFactory beans, Environment environment) {
-        return new FactoryExchange(beans, environment);
+    static FactoryReplacer lockstepFactoryExchange(ConfigurableListableBeanFactory beans, Environment environment) {
+        return new FactoryReplacer(beans, environment);
     }
 
     @Bean
@@ -39,7 +39,7 @@ public class LockstepAutoConfiguration {
         return new UnreadProperties(beans, environment);
     }
 
-    /** What the application's connections go over. Lazy, since tests may have no real factory. */
+    /** The client behind the application's connections. Lazy, since tests may have no real factory. */
     @Bean(destroyMethod = "")
     @Lazy
     @ConditionalOnMissingBean
@@ -52,7 +52,6 @@ public class LockstepAutoConfiguration {
                 + factory.getClass().getName() + ", and only a LettuceConnectionFactory is replaced");
     }
 
-    /** Counters for monitoring. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(name = "io.micrometer.core.instrument.binder.MeterBinder")
     static class Metering {

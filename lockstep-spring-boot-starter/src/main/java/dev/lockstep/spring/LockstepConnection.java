@@ -29,45 +29,44 @@ final class LockstepConnection extends LettuceConnection {
 
     private static final long PAUSE_NANOS = TimeUnit.MILLISECONDS.toNanos(10);
 
-    private final Switchboard board;
+    private final ConnectionSelector selector;
     private final long patienceNanos;
     private final LettuceConnectionProvider messages;
-    private final AtStart atStart;
+    private final PrimaryArrival arrival;
+    private final KeyEventSetting events;
     private final @Nullable AcrossSlots across;
-    private @Nullable LaterSubscription subscription;
-
-    /** What is done with the servers while an application starts, whether or not they are there. */
-    record AtStart(Arrival arrival, KeyEventSetting events) {}
+    private @Nullable DeferredSubscription subscription;
 
     /**
      * @param messages where connections for messages come from
      * @param timeout longer than that of any call, in milliseconds, since each call ends by itself and says why
-     * @param atStart who waits for a primary
      * @param cluster Spring's own connection for what Redis Cluster cannot do; null if this is none
      */
     LockstepConnection(
-            Switchboard board,
+            ConnectionSelector selector,
             LettuceConnectionProvider messages,
             long timeout,
             int database,
-            AtStart atStart,
+            PrimaryArrival arrival,
+            KeyEventSetting events,
             @Nullable Supplier<RedisClusterConnection> cluster) {
-        super(board.shared(), messages, timeout, database);
-        this.board = board;
+        super(selector.shared(), messages, timeout, database);
+        this.selector = selector;
         this.patienceNanos = TimeUnit.MILLISECONDS.toNanos(timeout);
         this.messages = messages;
-        this.atStart = atStart;
+        this.arrival = arrival;
+        this.events = events;
         this.across = cluster == null ? null : new AcrossSlots(this, cluster);
     }
 
     @Override
     protected StatefulConnection<byte[], byte[]> doGetAsyncDedicatedConnection() {
-        return board.dedicated();
+        return selector.dedicated();
     }
 
     @Override
     public void openPipeline() {
-        board.openPipeline();
+        selector.openPipeline();
         super.openPipeline();
     }
 
@@ -76,13 +75,13 @@ final class LockstepConnection extends LettuceConnection {
         try {
             return super.closePipeline();
         } finally {
-            board.closePipeline();
+            selector.closePipeline();
         }
     }
 
     @Override
     public void select(int database) {
-        if (!board.maySelect() || across != null) {
+        if (!selector.maySelect() || across != null) {
             super.select(database); // refuses
         }
         if (isQueueing()) {
@@ -90,16 +89,16 @@ final class LockstepConnection extends LettuceConnection {
                     "SELECT is refused inside a transaction: call select before multi");
         }
         try {
-            board.select(database);
+            selector.select(database);
         } catch (RuntimeException e) {
             throw convertLettuceAccessException(e);
         }
     }
 
-    /** The first one changes nothing, so it may wait until its shard serves the slot, as other calls do. */
+    /** The first WATCH changes nothing, so it may wait until its shard serves the slot, as other calls do. */
     @Override
     public void watch(byte[]... keys) {
-        boolean first = !board.isInTransaction() && !isPipelined();
+        boolean first = !selector.isInTransaction() && !isPipelined();
         long began = System.nanoTime();
         while (true) {
             begin(keys.length == 0 ? null : keys[0]);
@@ -112,7 +111,7 @@ final class LockstepConnection extends LettuceConnection {
                         || Thread.currentThread().isInterrupted()) {
                     throw notExecuted;
                 }
-                board.endTransaction();
+                selector.endTransaction();
                 LockSupport.parkNanos(PAUSE_NANOS);
             }
         }
@@ -124,10 +123,10 @@ final class LockstepConnection extends LettuceConnection {
         super.multi();
     }
 
-    /** Before Spring Data notes that there is a transaction: it would go on believing so if none can be begun. */
+    /** Runs before Spring Data records the transaction, which would stay recorded if it cannot begin. */
     private void begin(byte @Nullable [] key) {
         try {
-            board.beginTransaction(key);
+            selector.beginTransaction(key);
         } catch (RuntimeException e) {
             throw convertLettuceAccessException(e);
         }
@@ -138,7 +137,7 @@ final class LockstepConnection extends LettuceConnection {
         try {
             return super.exec();
         } finally {
-            board.endTransaction();
+            selector.endTransaction();
         }
     }
 
@@ -147,16 +146,16 @@ final class LockstepConnection extends LettuceConnection {
         try {
             super.discard();
         } finally {
-            board.endTransaction();
+            selector.endTransaction();
         }
     }
 
     @Override
     public void unwatch() {
-        if (board.isInTransaction()) {
+        if (selector.isInTransaction()) {
             super.unwatch();
             if (!isQueueing()) {
-                board.endTransaction();
+                selector.endTransaction();
             }
         }
     }
@@ -171,9 +170,9 @@ final class LockstepConnection extends LettuceConnection {
         listen(listener, () -> super.pSubscribe(listener, patterns), later -> later.pSubscribe(patterns));
     }
 
-    /** Listens now, if there is a primary, or if it is refused; else later. */
+    /** Subscribes now if there is a primary, or if Spring Data will refuse the call; else later. */
     private void listen(MessageListener listener, Runnable now, Consumer<Subscription> later) {
-        if (isSubscribed() || isQueueing() || isPipelined() || atStart.arrival().isSoon()) {
+        if (isSubscribed() || isQueueing() || isPipelined() || arrival.isSoon()) {
             try {
                 now.run();
                 return;
@@ -183,7 +182,7 @@ final class LockstepConnection extends LettuceConnection {
                 }
             }
         }
-        LaterSubscription made = new LaterSubscription(listener, atStart.arrival(), () -> open(listener));
+        DeferredSubscription made = new DeferredSubscription(listener, arrival, () -> open(listener));
         subscription = made;
         made.beginWhenPossible();
         later.accept(made);
@@ -202,7 +201,7 @@ final class LockstepConnection extends LettuceConnection {
     @Override
     public void close() {
         super.close();
-        board.close();
+        selector.close();
         if (subscription != null) {
             subscription.close();
         }
@@ -210,12 +209,12 @@ final class LockstepConnection extends LettuceConnection {
 
     @Override
     public RedisServerCommands serverCommands() {
-        return atStart.events().notedOf(super.serverCommands(), atStart.arrival());
+        return events.notedOf(super.serverCommands(), arrival);
     }
 
     @Override
     public RedisStreamCommands streamCommands() {
-        return StreamNews.of(super.streamCommands());
+        return BlockingStreamReads.of(super.streamCommands());
     }
 
     @Override
@@ -252,7 +251,7 @@ final class LockstepConnection extends LettuceConnection {
 
     @Override
     protected DataAccessException convertLettuceAccessException(Exception failure) {
-        DataAccessException known = Failures.translate(failure);
+        DataAccessException known = ExceptionTranslation.translate(failure);
         return known != null ? known : super.convertLettuceAccessException(failure);
     }
 }

@@ -30,9 +30,9 @@ import reactor.core.scheduler.Schedulers;
 /**
  * All of Spring Data Redis over a {@link Lockstep}: templates, repositories, caches, listeners, reactive or not.
  *
- * <p>The starter puts one in the place of each {@link LettuceConnectionFactory} among the application's beans. What is about
- * single nodes ({@link #getClusterConnection()}, {@link #getSentinelConnection()}) is done by the factory that was there: it
- * connects when it is first asked for, and does not wait for failovers.
+ * <p>The starter puts one in the place of each {@link LettuceConnectionFactory} among the application's beans. The original
+ * factory serves commands to single nodes ({@link #getClusterConnection()}, {@link #getSentinelConnection()}): it connects
+ * on first use, and does not wait for failovers.
  */
 public class LockstepConnectionFactory extends FactorySettings {
 
@@ -45,14 +45,15 @@ public class LockstepConnectionFactory extends FactorySettings {
     private final Views views;
     private final Duration patience;
     private final Connections shared;
-    private final LockstepConnection.AtStart atStart;
+    private final PrimaryArrival arrival;
+    private final KeyEventSetting events;
     private final boolean sharded;
     private final Provider ofBytes;
     private volatile @Nullable StatefulRedisConnection<ByteBuffer, ByteBuffer> reactive;
 
     /**
      * @param events a listener of {@code lockstep}
-     * @param plain whose place it takes, with all its settings; not started yet
+     * @param plain the factory that this one replaces, with all its settings; not started yet
      */
     LockstepConnectionFactory(
             Lockstep lockstep,
@@ -67,7 +68,8 @@ public class LockstepConnectionFactory extends FactorySettings {
         this.views = views;
         this.patience = patience(deployment, plain);
         this.shared = new Connections(views.shared(lockstep), patience);
-        this.atStart = new LockstepConnection.AtStart(new Arrival(lockstep.primary()), events);
+        this.arrival = new PrimaryArrival(lockstep.primary());
+        this.events = events;
         events.of(lockstep);
         this.sharded = deployment.mode() == Deployment.Mode.CLUSTER;
         this.ofBytes = new Provider(ByteArrayCodec.INSTANCE);
@@ -79,7 +81,7 @@ public class LockstepConnectionFactory extends FactorySettings {
         return command.compareTo(deployment.timeout()) > 0 ? command : deployment.timeout();
     }
 
-    /** What all connections of this factory go over: for views, sessions and durability of your own. */
+    /** The client behind all connections of this factory, for views, sessions and durability of your own. */
     public Lockstep lockstep() {
         return lockstep;
     }
@@ -89,8 +91,8 @@ public class LockstepConnectionFactory extends FactorySettings {
     }
 
     /**
-     * What the request that this thread works for has seen, here and in other processes; null if it works for none, or if {@code
-     * lockstep.session.propagation} is not set.
+     * The session of this thread's request, with what it has seen here and in other processes; null if there is no request, or
+     * if {@code lockstep.session.propagation} is not set.
      */
     public @Nullable Session session() {
         RequestSession request = RequestSession.current();
@@ -98,8 +100,8 @@ public class LockstepConnectionFactory extends FactorySettings {
     }
 
     /**
-     * Does something whose calls over Lockstep, in this thread, each end within {@code time}, waiting out a failover included. For
-     * what can do without Redis.
+     * Runs an action whose calls over Lockstep, on this thread, each end within {@code time}, even during a failover. For work
+     * that can do without Redis.
      */
     public static <T extends @Nullable Object> T within(Duration time, Supplier<T> action) {
         Duration before = HURRY.get();
@@ -127,7 +129,7 @@ public class LockstepConnectionFactory extends FactorySettings {
         return new Connections(fresh ? views.of(session) : views.onPrimary(session), patience);
     }
 
-    /** None: Lockstep has the connections. */
+    /** Creates no client: Lockstep has the connections. */
     @Override
     @SuppressWarnings("NullAway")
     protected AbstractRedisClient createClient() {
@@ -158,11 +160,12 @@ public class LockstepConnectionFactory extends FactorySettings {
             long timeout,
             int database) {
         return new LockstepConnection(
-                new Switchboard(connections(), plain.getShareNativeConnection()),
+                new ConnectionSelector(connections(), plain.getShareNativeConnection()),
                 provider,
                 timeout,
                 database,
-                atStart,
+                arrival,
+                events,
                 sharded ? this::getClusterConnection : null);
     }
 
@@ -205,8 +208,8 @@ public class LockstepConnectionFactory extends FactorySettings {
     }
 
     /**
-     * The factory that was there before, with connections of its own that Lockstep knows nothing of: for commands to single
-     * nodes, such as {@code plain().getReactiveClusterConnection()}. Started when it is first asked for.
+     * The original factory, with its own connections outside Lockstep: for commands to single nodes, such as
+     * {@code plain().getReactiveClusterConnection()}. Starts on first use.
      */
     public LettuceConnectionFactory plain() {
         synchronized (plain) {
@@ -220,14 +223,14 @@ public class LockstepConnectionFactory extends FactorySettings {
 
     @Override
     public @Nullable DataAccessException translateExceptionIfPossible(RuntimeException failure) {
-        DataAccessException known = Failures.translate(failure);
+        DataAccessException known = ExceptionTranslation.translate(failure);
         return known != null ? known : super.translateExceptionIfPossible(failure);
     }
 
     @Override
     public void destroy() {
         super.destroy();
-        atStart.arrival().close();
+        arrival.close();
         lockstep.close();
     }
 
@@ -264,7 +267,7 @@ public class LockstepConnectionFactory extends FactorySettings {
                 return CompletableFuture.completedFuture(type)
                         .thenComposeAsync(this::openOrWait, Schedulers.boundedElastic()::schedule);
             }
-            atStart.arrival().isSoon(); // so that an application listens before it goes on, if its servers run
+            arrival.isSoon(); // so that an application listens before it goes on, if its servers run
             return openOrWait(type);
         }
 
@@ -272,7 +275,7 @@ public class LockstepConnectionFactory extends FactorySettings {
             try {
                 return CompletableFuture.completedFuture(getConnection(type));
             } catch (NoPrimaryException notYetFound) {
-                return atStart.arrival().whenThere().thenCompose(there -> openOrWait(type));
+                return arrival.whenThere().thenCompose(there -> openOrWait(type));
             } catch (RuntimeException e) {
                 return CompletableFuture.failedFuture(e);
             }

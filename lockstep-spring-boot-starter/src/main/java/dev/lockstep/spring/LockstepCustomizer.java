@@ -3,7 +3,7 @@ package dev.lockstep.spring;
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.topology.Deployment;
 
-/** What a bean of this type changes of the {@link Lockstep} that the starter makes; later than all properties. */
+/** A bean that changes the {@link Lockstep} that the starter creates, after all properties are applied. */
 public interface LockstepCustomizer {
 
     /** For what only a deployment has, such as {@link Deployment.Builder#addressTranslation}. */

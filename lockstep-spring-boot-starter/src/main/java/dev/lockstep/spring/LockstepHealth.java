@@ -13,15 +13,14 @@ import org.springframework.data.redis.connection.RedisConnection;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 
 /**
- * Whether each shard has a primary that answers, from what is known: no server is asked, and nobody waits. Only servers that are not
- * spoken to over Lockstep have to be asked.
+ * Whether each shard has a primary that answers. It comes from the known topology, without a command or a wait. Only factories that
+ * do not use Lockstep are sent a command.
  *
  * @param isUp whether all have one
  * @param details what is known of each shard, for people
  */
 record LockstepHealth(boolean isUp, Map<String, String> details) {
 
-    /** Of all factories. */
     static LockstepHealth of(ListableBeanFactory beans) {
         Map<String, RedisConnectionFactory> factories = beans.getBeansOfType(RedisConnectionFactory.class);
         Map<String, String> details = new LinkedHashMap<>();
@@ -46,7 +45,7 @@ record LockstepHealth(boolean isUp, Map<String, String> details) {
         return new LockstepHealth(up, details);
     }
 
-    /** What keeps one from answering that is not over Lockstep; null if it does. */
+    /** Why a factory that does not use Lockstep gets no reply; null if it gets one. */
     private static @Nullable String problem(RedisConnectionFactory factory) {
         try (RedisConnection connection = factory.getConnection()) {
             if (connection instanceof RedisClusterConnection cluster) { // as Spring Boot asks: one node may be away

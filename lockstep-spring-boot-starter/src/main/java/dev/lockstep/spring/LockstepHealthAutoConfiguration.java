@@ -23,18 +23,18 @@ import org.springframework.data.redis.connection.RedisConnectionFactory;
             "org.springframework.boot.data.redis.autoconfigure.health.DataRedisHealthContributorAutoConfiguration",
             "org.springframework.boot.data.redis.autoconfigure.health.DataRedisReactiveHealthContributorAutoConfiguration"
         })
-@ConditionalOnBean({FactoryExchange.class, RedisConnectionFactory.class})
+@ConditionalOnBean({FactoryReplacer.class, RedisConnectionFactory.class})
 @ConditionalOnExpression("${management.health.redis.enabled:${management.health.defaults.enabled:true}}")
 public class LockstepHealthAutoConfiguration {
 
-    /** Names of beans by which an application answers itself, as with Spring Boot alone. */
+    /** Names of beans by which an application brings its own indicator, as with Spring Boot alone. */
     private static final String OWN = "redisHealthIndicator";
 
     private static final String OWN_OF_SEVERAL = "redisHealthContributor";
 
     private static final String OF_BOOT_4 = "org.springframework.boot.health.contributor.HealthIndicator";
 
-    /** Where Spring Boot 4 has its types. */
+    /** The indicator with the types of Spring Boot 4. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(name = OF_BOOT_4)
     static class Boot4 {
@@ -51,7 +51,7 @@ public class LockstepHealthAutoConfiguration {
         }
     }
 
-    /** Where Spring Boot 3 has them. */
+    /** The indicator with the types of Spring Boot 3. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(name = "org.springframework.boot.actuate.health.HealthIndicator")
     @ConditionalOnMissingClass(OF_BOOT_4)

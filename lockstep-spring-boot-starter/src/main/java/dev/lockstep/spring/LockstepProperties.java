@@ -16,7 +16,7 @@ import org.springframework.util.unit.DataSize;
  *     is mostly shorter than a failover.
  * @param socketTimeout How long a server may take to answer before it is suspected and asked by other ways. It never fails a
  *     call. Default: 250 ms, or spring.data.redis.timeout if that is shorter.
- * @param view Who answers reads. Default: what spring.data.redis.lettuce.read-from says, else the primary; with
+ * @param view Which servers answer reads. Default: what spring.data.redis.lettuce.read-from says, else the primary; with
  *     lockstep.session.propagation, whichever copy has what the user has seen.
  * @param staleness Reads see every acknowledged write that is older than this, from any copy. In place of what a view promises.
  * @param onRollback What happens when a failover took back what a session had seen: it is reported, or the next read fails once.
@@ -45,7 +45,7 @@ public record LockstepProperties(
         checkPositive("staleness", staleness);
     }
 
-    /** Says which property is wrong: what these become has other names, and Spring has a timeout, too. */
+    /** Names the wrong property: the client's settings have other names, and Spring has a timeout, too. */
     private static void checkPositive(String name, @Nullable Duration given) {
         if (given != null && (given.isZero() || given.isNegative())) {
             throw new IllegalArgumentException(
@@ -53,7 +53,7 @@ public record LockstepProperties(
         }
     }
 
-    /** Who answers reads. */
+    /** Which servers answer reads. */
     public enum Reads {
         /** The primary. */
         PRIMARY,
@@ -65,7 +65,7 @@ public record LockstepProperties(
 
     /** How the token of what a user has seen travels. */
     public enum Propagation {
-        /** It does not. */
+        /** The token does not travel. */
         NONE,
         /** In the cookie LOCKSTEP. */
         COOKIE,
@@ -85,7 +85,7 @@ public record LockstepProperties(
 
         public Durability {
             checkPositive("durability.timeout", timeout);
-            policy(replicas.strip()); // says what is wrong with them, if anything is
+            policy(replicas.strip()); // validates the value
         }
 
         dev.lockstep.client.Durability policy() {
@@ -129,8 +129,8 @@ public record LockstepProperties(
     /**
      * What a user has seen, across processes.
      *
-     * @param propagation How a token of what a user has seen travels with his requests, so that the next one sees what the last one
-     *     wrote, whichever process answers.
+     * @param propagation How a token of what a user has seen travels with that user's requests, so that the next one sees what the
+     *     last one wrote, whichever process answers.
      */
     public record Session(@DefaultValue("none") Propagation propagation) {}
 }

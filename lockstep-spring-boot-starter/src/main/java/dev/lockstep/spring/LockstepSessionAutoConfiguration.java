@@ -16,9 +16,9 @@ import org.springframework.core.type.AnnotatedTypeMetadata;
 import org.springframework.http.server.reactive.HttpHandlerDecoratorFactory;
 import org.springframework.web.server.adapter.ForwardedHeaderTransformer;
 
-/** What a user has seen goes along from one process to the next: {@code lockstep.session.propagation}. */
+/** Passes what a user has seen from one process to the next: {@code lockstep.session.propagation}. */
 @AutoConfiguration(after = LockstepAutoConfiguration.class)
-@ConditionalOnBean(FactoryExchange.class)
+@ConditionalOnBean(FactoryReplacer.class)
 public class LockstepSessionAutoConfiguration {
 
     /** Whether the application asks for it: no library should set cookies by itself. */
@@ -31,7 +31,6 @@ public class LockstepSessionAutoConfiguration {
         }
     }
 
-    /** For servlets. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnWebApplication(type = ConditionalOnWebApplication.Type.SERVLET)
     @Conditional(Propagated.class)
@@ -43,7 +42,6 @@ public class LockstepSessionAutoConfiguration {
         }
     }
 
-    /** For WebFlux. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnWebApplication(type = ConditionalOnWebApplication.Type.REACTIVE)
     @Conditional(Propagated.class)

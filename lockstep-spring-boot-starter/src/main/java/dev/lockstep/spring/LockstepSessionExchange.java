@@ -11,7 +11,7 @@ import reactor.core.scheduler.Schedulers;
 /** The same as {@link LockstepSessionInterceptor}, for a {@code WebClient}. */
 public final class LockstepSessionExchange implements ExchangeFilterFunction {
 
-    /** There is no need to have more than one. */
+    /** Creates the filter; one instance serves all clients. */
     public LockstepSessionExchange() {}
 
     @Override

@@ -10,11 +10,12 @@ import org.springframework.http.client.ClientHttpResponse;
  * Lets a service of your own see what the present request has seen, and the request what that service writes: for a {@code
  * RestClient} or {@code RestTemplate}.
  *
- * <p>The service needs {@code lockstep.session.propagation=header}. Not for services of others, whom the token is no business of.
+ * <p>The service needs {@code lockstep.session.propagation=header}. Do not use it for third-party services, which should not see
+ * the token.
  */
 public final class LockstepSessionInterceptor implements ClientHttpRequestInterceptor {
 
-    /** There is no need to have more than one. */
+    /** Creates the interceptor; one instance serves all clients. */
     public LockstepSessionInterceptor() {}
 
     @Override

@@ -16,7 +16,7 @@ import org.springframework.data.redis.connection.RedisStringCommands;
 import org.springframework.data.redis.connection.RedisZSetCommands;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
-/** What this package does by reflection, for native images: the interfaces that it stands in for, and one field. */
+/** What this package does by reflection, for native images: the interfaces that it proxies, and one field. */
 final class NativeHints implements RuntimeHintsRegistrar {
 
     private static final List<Class<?>> STOOD_IN_FOR = List.of(
@@ -37,6 +37,7 @@ final class NativeHints implements RuntimeHintsRegistrar {
             hints.reflection().registerType(type, MemberCategory.INVOKE_PUBLIC_METHODS);
         }
         hints.reflection()
-                .registerType(LettuceConnectionFactory.class, type -> type.withField(Servers.CONFIGURATION_FIELD));
+                .registerType(
+                        LettuceConnectionFactory.class, type -> type.withField(FactoryDeployment.CONFIGURATION_FIELD));
     }
 }

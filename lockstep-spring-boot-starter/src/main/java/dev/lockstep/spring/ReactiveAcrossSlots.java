@@ -22,7 +22,7 @@ import reactor.core.scheduler.Schedulers;
  */
 record ReactiveAcrossSlots(Supplier<? extends ReactiveRedisConnection> cluster) {
 
-    /** The answer to a command that was refused here; null if it failed otherwise, or if nobody can compose it. */
+    /** The reply to a refused command; null if it failed otherwise, or if Spring Data cannot compose it. */
     @Nullable
     Publisher<?> instead(Throwable failure, Method method, @Nullable Object @Nullable [] arguments) {
         Function<ReactiveRedisConnection, Publisher<?>> composed =

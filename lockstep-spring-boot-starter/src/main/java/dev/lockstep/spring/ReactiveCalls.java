@@ -13,10 +13,10 @@ import reactor.core.publisher.Mono;
 import reactor.util.context.ContextView;
 
 /**
- * What {@link LockstepConnection} does for other calls, for reactive ones. They belong to the request for which they are subscribed to,
- * as Reactor's context has it, or else the thread.
+ * The reactive counterpart of {@link LockstepConnection}. A call belongs to the request in its subscriber's Reactor context, or else to
+ * the request of the thread.
  *
- * @param connections those of a request; of none, if there is none
+ * @param connections those of a request, or the shared ones for null
  * @param across for commands on keys of several slots; null if this is no cluster
  * @param waits whether they may wait in the server
  */
@@ -26,15 +26,15 @@ record ReactiveCalls(
         boolean waits) {
     /* Spring Data's reactive connection cannot be extended from outside, so all of it happens one level below. */
 
-    /** For all requests, and to be shared: it has no state. */
+    /** A connection without state, which all requests share. */
     @SuppressWarnings("unchecked")
     StatefulRedisConnection<ByteBuffer, ByteBuffer> connection() {
-        Object commands = StandIn.of(RedisReactiveCommands.class, this::subscribed);
-        return StandIn.of(
+        Object commands = InterfaceProxy.of(RedisReactiveCommands.class, this::subscribed);
+        return InterfaceProxy.of(
                 StatefulRedisConnection.class,
                 (method, arguments) -> method.getName().equals("reactive")
                         ? commands
-                        : StandIn.pass(connections.apply(null), method, arguments));
+                        : InterfaceProxy.pass(connections.apply(null), method, arguments));
     }
 
     private @Nullable Object subscribed(Method method, @Nullable Object @Nullable [] arguments) throws Throwable {
@@ -46,7 +46,7 @@ record ReactiveCalls(
             return Flux.deferContextual(context -> call(context, method, arguments))
                     .onErrorResume(failure -> after(failure, method, arguments));
         }
-        return StandIn.pass(connections.apply(null).reactive(), method, arguments);
+        return InterfaceProxy.pass(connections.apply(null).reactive(), method, arguments);
     }
 
     private Publisher<?> call(ContextView context, Method method, @Nullable Object @Nullable [] arguments) {
@@ -54,7 +54,8 @@ record ReactiveCalls(
         RequestSession request = ofContext != null ? ofContext : RequestSession.current();
         Publisher<?> answer;
         try {
-            answer = (Publisher<?>) StandIn.pass(connections.apply(request).reactive(), method, arguments);
+            answer = (Publisher<?>)
+                    InterfaceProxy.pass(connections.apply(request).reactive(), method, arguments);
         } catch (RuntimeException | Error e) {
             throw e;
         } catch (Throwable e) {
@@ -66,14 +67,14 @@ record ReactiveCalls(
 
     @SuppressWarnings("unchecked") // what comes in place of an answer has its type
     private <T> Publisher<T> after(Throwable failure, Method method, @Nullable Object @Nullable [] arguments) {
-        if (waits && method.getName().startsWith("xread") && StreamNews.waitedInVain(failure)) {
+        if (waits && method.getName().startsWith("xread") && BlockingStreamReads.waitedInVain(failure)) {
             return Flux.empty();
         }
         Publisher<?> composed = across == null ? null : across.instead(failure, method, arguments);
         if (composed != null) {
             return (Publisher<T>) composed;
         }
-        DataAccessException known = Failures.translate(failure);
+        DataAccessException known = ExceptionTranslation.translate(failure);
         return Flux.error(known != null ? known : failure);
     }
 }

@@ -40,22 +40,17 @@ final class RequestSession {
     private final @Nullable String brought;
     private final Map<Lockstep, FactorySession> sessions = new LinkedHashMap<>();
 
-    /** What other processes have told. A part that no session here continues is passed on as it is. */
-    private final Set<SeenPart> parts = new LinkedHashSet<>();
+    /** What other processes have reported. A part that no session here continues is passed on as it is. */
+    private final Set<TokenPart> parts = new LinkedHashSet<>();
 
     private @Nullable SessionFactories factories;
     private boolean writtenElsewhere;
     private CompletableFuture<?> unfinished = CompletableFuture.completedFuture(null);
 
-    /** @param token as the request brought it, from whomever; null if it brought none */
+    /** @param token as the request brought it, from an untrusted source; null if it brought none */
     RequestSession(Supplier<SessionFactories> application, @Nullable String token) {
         this.application = application;
         this.brought = token;
-    }
-
-    /** For an application with one factory. */
-    RequestSession(LockstepConnectionFactory only, @Nullable String token) {
-        this(() -> new SessionFactories(new SessionServers(only), List.of()), token);
     }
 
     /** Also reads the request's token, the first time. */
@@ -67,14 +62,14 @@ final class RequestSession {
         return factories;
     }
 
-    private static List<SeenPart> read(@Nullable String token, SessionFactories factories) {
+    private static List<TokenPart> read(@Nullable String token, SessionFactories factories) {
         if (token == null || token.length() > TokenText.LONGEST) {
             return List.of();
         }
         try {
             return TokenText.read(token).stream()
                     .flatMap(part ->
-                            part.servers().equals(SeenPart.UNNAMED) ? factories.named(part).stream() : Stream.of(part))
+                            part.servers().equals(TokenPart.UNNAMED) ? factories.named(part).stream() : Stream.of(part))
                     .toList();
         } catch (IllegalArgumentException e) {
             log.debug("A request brought no session token: {}", e.getMessage());
@@ -82,12 +77,12 @@ final class RequestSession {
         }
     }
 
-    /** That of the request for which this thread works; null if it works for none. */
+    /** The session of this thread's request; null if there is none. */
     static @Nullable RequestSession current() {
         return CURRENT.get();
     }
 
-    /** This thread works for the request until {@link #leave}. */
+    /** Binds the request to this thread until {@link #leave}. */
     void enter() {
         CURRENT.set(this);
     }
@@ -112,15 +107,15 @@ final class RequestSession {
         return session;
     }
 
-    /** Another process did something for this request: it was given the token {@code sent}, and has answered with another. */
+    /** Merges the reply of another process, which got the token {@code sent} and answered with another. */
     synchronized void take(@Nullable String sent, @Nullable String answered) {
         SessionFactories all = begun();
-        List<SeenPart> news = read(answered, all);
+        List<TokenPart> news = read(answered, all);
         if (news.isEmpty()) {
             return;
         }
         // The answer continues what was sent, but not what a parallel call has brought meanwhile.
-        for (SeenPart old : read(sent, all)) {
+        for (TokenPart old : read(sent, all)) {
             if (news.stream().anyMatch(part -> part.servers().equals(old.servers()) && !part.isUntold())) {
                 parts.removeIf(old::saysTheSameAs);
             }
@@ -136,12 +131,12 @@ final class RequestSession {
         }
     }
 
-    /** The token for another process that does something for this request; null if there is nothing to tell. */
+    /** The token for another process that does something for this request; null if there is nothing to pass on. */
     @Nullable
     String token() {
         SessionServers main = begun().main();
-        List<SeenPart> all;
-        Map<FactorySession, List<SeenPart>> continued = new LinkedHashMap<>();
+        List<TokenPart> all;
+        Map<FactorySession, List<TokenPart>> continued = new LinkedHashMap<>();
         FactorySession ofMain;
         synchronized (this) {
             all = new ArrayList<>(parts);
@@ -149,9 +144,9 @@ final class RequestSession {
             ofMain = main == null ? null : sessions.get(main.factory().lockstep());
         }
         // Without the lock: the thread that brings a server's answer may need it.
-        List<SeenPart> own = new ArrayList<>();
+        List<TokenPart> own = new ArrayList<>();
         continued.forEach((session, taken) -> {
-            SeenPart seen = session.seen();
+            TokenPart seen = session.seen();
             if (seen == null || !seen.isUntold()) {
                 all.removeIf(part -> taken.contains(part) && (seen != null || !part.isUntold()));
             }
@@ -165,8 +160,8 @@ final class RequestSession {
     }
 
     /** Released pods get the last part of the main servers. */
-    private static String text(List<SeenPart> all, @Nullable SessionServers main) {
-        SeenPart last = null;
+    private static String text(List<TokenPart> all, @Nullable SessionServers main) {
+        TokenPart last = null;
         for (int i = all.size() - 1; main != null && last == null && i >= 0; i--) {
             if (!all.get(i).isUntold() && main.own(all.get(i))) {
                 last = main.named(all.remove(i));
@@ -184,12 +179,12 @@ final class RequestSession {
         }
     }
 
-    /** Done when all calls have ended that were begun for the request without waiting for them. */
+    /** Completes when all calls have ended that the request started without waiting for them. */
     synchronized CompletableFuture<?> unfinished() {
         return unfinished;
     }
 
-    /** The same call, of which {@link #unfinished} knows. */
+    /** Wraps a call so that {@link #unfinished} waits for it. */
     Publisher<?> noted(Publisher<?> call) {
         CompletableFuture<Void> end = new CompletableFuture<>();
         synchronized (this) {

@@ -13,7 +13,7 @@ import org.springframework.data.redis.connection.RedisConnectionFactory;
  */
 record SessionFactories(@Nullable SessionServers main, List<SessionServers> others) {
 
-    /** Those that exist now: a lazy factory beside the main one is not made for this. */
+    /** The factories that exist now. This creates no lazy factory except the main one. */
     static SessionFactories of(ConfigurableListableBeanFactory beans) {
         Object main = beans.getBeanProvider(RedisConnectionFactory.class).getIfUnique();
         List<SessionServers> others = new ArrayList<>();
@@ -26,9 +26,9 @@ record SessionFactories(@Nullable SessionServers main, List<SessionServers> othe
                 main instanceof LockstepConnectionFactory own ? new SessionServers(own) : null, others);
     }
 
-    /** Null if the part is of none of them, as far as they know. */
+    /** Null if the part belongs to none of them, as far as they know. */
     @Nullable
-    SessionServers ownerOf(SeenPart part) {
+    SessionServers ownerOf(TokenPart part) {
         return main != null && main.own(part)
                 ? main
                 : others.stream()
@@ -38,15 +38,15 @@ record SessionFactories(@Nullable SessionServers main, List<SessionServers> othe
     }
 
     /** What a part that names no servers means here. Its sender knew of one factory only, and may have written to the others, too. */
-    List<SeenPart> named(SeenPart part) {
+    List<TokenPart> named(TokenPart part) {
         SessionServers owner = ownerOf(part);
         if (owner == null && main != null && main.mayOwn(part)) {
             owner = main;
         }
-        List<SeenPart> parts = new ArrayList<>();
+        List<TokenPart> parts = new ArrayList<>();
         for (SessionServers other : others) {
             if (other != owner) {
-                parts.add(SeenPart.untold(other.id()));
+                parts.add(TokenPart.untold(other.id()));
             }
         }
         if (owner != null) {

@@ -32,7 +32,7 @@ final class SessionFilter extends OncePerRequestFilter implements Ordered {
         return Ordered.HIGHEST_PRECEDENCE + 40;
     }
 
-    /** What is left of an asynchronous request belongs to it, too. */
+    /** The later dispatches of an asynchronous request use its session, too. */
     @Override
     protected boolean shouldNotFilterAsyncDispatch() {
         return false;
@@ -53,7 +53,7 @@ final class SessionFilter extends OncePerRequestFilter implements Ordered {
         Runnable tell = () -> tell(session, request, response);
         session.enter();
         try {
-            chain.doFilter(new AsyncNotice(request, tell), new CommitNotice(response, tell));
+            chain.doFilter(new NotifyingRequest(request, tell), new NotifyingResponse(response, tell));
         } finally {
             RequestSession.leave();
             if (!request.isAsyncStarted()) {
@@ -89,7 +89,7 @@ final class SessionFilter extends OncePerRequestFilter implements Ordered {
         }
     }
 
-    /** Replaces the cookie of an earlier notice: servers and proxies have little room for headers. */
+    /** Replaces the cookie of an earlier callback: servers and proxies have little room for headers. */
     private static void setOnce(HttpServletResponse response, String cookie) {
         List<String> others = new ArrayList<>(response.getHeaders(HttpHeaders.SET_COOKIE));
         if (others.contains(cookie)) {

@@ -18,8 +18,8 @@ import reactor.core.scheduler.Schedulers;
 /**
  * Gives each request of WebFlux the session of its user, and the user a new token after a write.
  *
- * <p>Stands around all that handles a request. Around the filters would not do: an answer to an error is written outside of them, and
- * Spring Session saves there what the request has changed.
+ * <p>It wraps the whole handler. A filter would not do: WebFlux writes an error response outside the filters, and Spring Session
+ * saves there what the request has changed.
  */
 final class SessionHttpHandler implements HttpHandler {
 
@@ -28,7 +28,7 @@ final class SessionHttpHandler implements HttpHandler {
     private final Supplier<SessionFactories> factories;
     private final Supplier<@Nullable ForwardedHeaderTransformer> forwarded;
 
-    /** @param forwarded what tells how the user has reached a proxy before this process; null if nothing does */
+    /** @param forwarded restores the request as the user sent it to a proxy; supplies null if there is none */
     SessionHttpHandler(
             HttpHandler handler,
             Propagation propagation,
@@ -43,7 +43,7 @@ final class SessionHttpHandler implements HttpHandler {
     @Override
     public Mono<Void> handle(ServerHttpRequest request, ServerHttpResponse response) {
         RequestSession session = new RequestSession(factories, token(request));
-        return handler.handle(request, new Telling(response, session, request))
+        return handler.handle(request, new TokenResponse(response, session, request))
                 .contextWrite(context -> context.put(RequestSession.KEY, session));
     }
 
@@ -55,14 +55,14 @@ final class SessionHttpHandler implements HttpHandler {
         return cookie == null ? null : cookie.getValue();
     }
 
-    /** A response that tells of news as the last thing before its headers are sent: after a web session was saved. */
-    private final class Telling extends ServerHttpResponseDecorator {
+    /** A response that adds the new token as the last step before its headers are sent: after a web session was saved. */
+    private final class TokenResponse extends ServerHttpResponseDecorator {
 
         private final RequestSession session;
         private final ServerHttpRequest request;
         private volatile boolean writing;
 
-        Telling(ServerHttpResponse response, RequestSession session, ServerHttpRequest request) {
+        TokenResponse(ServerHttpResponse response, RequestSession session, ServerHttpRequest request) {
             super(response);
             this.session = session;
             this.request = request;

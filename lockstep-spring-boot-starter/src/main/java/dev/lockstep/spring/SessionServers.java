@@ -13,8 +13,8 @@ import org.springframework.util.DigestUtils;
 
 /** The servers of one factory, and how they recognize their part of a token. */
 final class SessionServers {
-    /* Names of beans differ between services, and most Sentinel groups are called mymaster. The configured addresses tell
-     * deployments apart and outlast failovers. A service that has other addresses for the same servers still finds their history. */
+    /* Names of beans differ between services, and most Sentinel groups are called mymaster. The configured addresses distinguish
+     * deployments and outlast failovers. A service that has other addresses for the same servers still finds their history. */
 
     private static final int KIND_DIGITS = 4;
     private static final int ADDRESS_DIGITS = 12;
@@ -43,11 +43,11 @@ final class SessionServers {
         return id;
     }
 
-    boolean own(SeenPart part) {
+    boolean own(TokenPart part) {
         return part.servers().equals(id) || shards().stream().anyMatch(shard -> hasHistoryOf(shard, part));
     }
 
-    private static boolean hasHistoryOf(Shard shard, SeenPart part) {
+    private static boolean hasHistoryOf(Shard shard, TokenPart part) {
         Node primary = shard.primary();
         ReplicationInfo info = primary == null ? null : primary.info();
         return info != null
@@ -57,19 +57,19 @@ final class SessionServers {
     }
 
     /** Whether the part could be theirs, under other addresses and with a history that is not known here. */
-    boolean mayOwn(SeenPart part) {
-        if (part.servers().equals(SeenPart.UNNAMED)) {
+    boolean mayOwn(TokenPart part) {
+        if (part.servers().equals(TokenPart.UNNAMED)) {
             return isCluster()
-                    ? part.positions().keySet().stream().anyMatch(label -> label.startsWith(SeenPart.SLOTS))
+                    ? part.positions().keySet().stream().anyMatch(label -> label.startsWith(TokenPart.SLOTS))
                     : part.positions().containsKey(name());
         }
-        return part.servers().equals(SeenPart.ALL) || part.servers().regionMatches(0, id, 0, KIND_DIGITS);
+        return part.servers().equals(TokenPart.ALL) || part.servers().regionMatches(0, id, 0, KIND_DIGITS);
     }
 
     /** One of their parts with the names that this process has for them. */
-    SeenPart named(SeenPart part) {
+    TokenPart named(TokenPart part) {
         Map<String, Position> all = part.positions();
-        return new SeenPart(
+        return new TokenPart(
                 id,
                 isCluster() || all.size() != 1
                         ? all

@@ -28,15 +28,15 @@ final class TokenText {
 
     private static final String TAG = "0".repeat(8);
     private static final String NO_SLOTS = "0".repeat(16);
-    private static final Pattern OF_SLOTS = Pattern.compile(SeenPart.SLOTS + "[0-9a-f]{16}");
+    private static final Pattern OF_SLOTS = Pattern.compile(TokenPart.SLOTS + "[0-9a-f]{16}");
 
     private TokenText() {}
 
     /** @throws IllegalArgumentException if it is no token, with what was expected */
-    static List<SeenPart> read(String text) {
+    static List<TokenPart> read(String text) {
         SessionToken.parse(text.startsWith("2~") ? "1" + text.substring(1) : text); // checks each entry
         String[] fields = text.strip().split("~", -1);
-        Map<Long, SeenPart> parts = new LinkedHashMap<>();
+        Map<Long, TokenPart> parts = new LinkedHashMap<>();
         long number = -1;
         String slots = NO_SLOTS;
         for (int i = 1; i < fields.length; i += 3) {
@@ -45,12 +45,12 @@ final class TokenText {
             if (history.startsWith(TAG)) {
                 number = offset;
                 slots = history.substring(24);
-                parts.putIfAbsent(number, new SeenPart(history.substring(TAG.length(), 24), new LinkedHashMap<>()));
+                parts.putIfAbsent(number, new TokenPart(history.substring(TAG.length(), 24), new LinkedHashMap<>()));
             } else {
                 String label = slots.equals(NO_SLOTS)
                         ? URLDecoder.decode(fields[i], StandardCharsets.UTF_8)
-                        : SeenPart.SLOTS + slots;
-                parts.computeIfAbsent(number, any -> new SeenPart(SeenPart.UNNAMED, new LinkedHashMap<>()))
+                        : TokenPart.SLOTS + slots;
+                parts.computeIfAbsent(number, any -> new TokenPart(TokenPart.UNNAMED, new LinkedHashMap<>()))
                         .positions()
                         .put(label, new Position(history, offset));
             }
@@ -59,7 +59,7 @@ final class TokenText {
     }
 
     static Map<String, Position> positions(SessionToken token) {
-        List<SeenPart> parts = read(token.toString());
+        List<TokenPart> parts = read(token.toString());
         return parts.isEmpty() ? Map.of() : parts.get(0).positions();
     }
 
@@ -70,39 +70,40 @@ final class TokenText {
     }
 
     /**
-     * A text of at most {@link #LONGEST} characters. The largest parts go untold until it fits, the main one last.
+     * A text of at most {@link #LONGEST} characters. The largest parts lose their positions until it fits, the main one
+     * last.
      *
      * @param main the part for released pods, which has positions; null if there is none
-     * @param shortened runs if a part has to go untold
+     * @param shortened runs if a part loses its positions
      */
-    static String write(List<SeenPart> others, @Nullable SeenPart main, Runnable shortened) {
+    static String write(List<TokenPart> others, @Nullable TokenPart main, Runnable shortened) {
         String text = whole(others, main);
         if (text.length() <= LONGEST) {
             return text;
         }
         shortened.run();
-        List<SeenPart> parts = new ArrayList<>(others);
+        List<TokenPart> parts = new ArrayList<>(others);
         parts.sort(Comparator.comparingInt(part -> -part.positions().size()));
         for (int i = 0; i < parts.size() && text.length() > LONGEST; i++) {
-            parts.set(i, SeenPart.untold(parts.get(i).servers()));
+            parts.set(i, TokenPart.untold(parts.get(i).servers()));
             text = whole(parts, main);
         }
         if (text.length() <= LONGEST) {
             return text;
         }
         if (main == null) {
-            return whole(List.of(SeenPart.untold(SeenPart.ALL)), null);
+            return whole(List.of(TokenPart.untold(TokenPart.ALL)), null);
         }
-        List<SeenPart> all = new ArrayList<>(others);
-        all.add(SeenPart.untold(main.servers()));
+        List<TokenPart> all = new ArrayList<>(others);
+        all.add(TokenPart.untold(main.servers()));
         return write(all, null, shortened);
     }
 
-    private static String whole(List<SeenPart> others, @Nullable SeenPart main) {
+    private static String whole(List<TokenPart> others, @Nullable TokenPart main) {
         StringBuilder text = new StringBuilder(main == null ? "2" : "1");
         String hidden = main == null ? "" : main.positions().keySet().iterator().next();
         int number = 0;
-        for (SeenPart part : others) {
+        for (TokenPart part : others) {
             if (part.isUntold()) {
                 append(text, hidden, tag(part, "", number));
             }
@@ -119,8 +120,8 @@ final class TokenText {
         return text.toString();
     }
 
-    private static Position tag(SeenPart part, String label, int number) {
-        String slots = OF_SLOTS.matcher(label).matches() ? label.substring(SeenPart.SLOTS.length()) : NO_SLOTS;
+    private static Position tag(TokenPart part, String label, int number) {
+        String slots = OF_SLOTS.matcher(label).matches() ? label.substring(TokenPart.SLOTS.length()) : NO_SLOTS;
         return new Position(TAG + part.servers() + slots, number);
     }
 

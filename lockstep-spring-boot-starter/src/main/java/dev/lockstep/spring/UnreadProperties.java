@@ -20,10 +20,7 @@ import org.springframework.boot.context.properties.source.ConfigurationPropertyS
 import org.springframework.boot.context.properties.source.UnboundElementsSourceFilter;
 import org.springframework.core.env.Environment;
 
-/**
- * The properties {@code lockstep.*} that nobody reads, since they are misspelt: what they should have promised would be missing without a
- * word.
- */
+/** Warns of misspelt {@code lockstep.*} properties, whose promises would otherwise be missing silently. */
 final class UnreadProperties implements SmartInitializingSingleton {
 
     private static final Logger log = LoggerFactory.getLogger(UnreadProperties.class);
@@ -38,7 +35,6 @@ final class UnreadProperties implements SmartInitializingSingleton {
         this.environment = environment;
     }
 
-    /** Names them in one line. */
     @Override
     public void afterSingletonsInstantiated() {
         Set<String> unread = find();
@@ -50,10 +46,10 @@ final class UnreadProperties implements SmartInitializingSingleton {
         }
     }
 
-    /** Those that none of the classes reads that have a part of them. */
+    /** The properties that none of the classes with the prefix {@code lockstep} binds. */
     Set<String> find() {
         if (!isAnySet()) {
-            return Set.of(); // as mostly; the rest takes a while
+            return Set.of(); // the usual case; the search below is slow
         }
         Set<String> unread = null;
         for (String name : beans.getBeanNamesForAnnotation(ConfigurationProperties.class)) {

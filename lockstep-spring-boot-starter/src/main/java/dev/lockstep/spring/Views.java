@@ -16,7 +16,7 @@ record Views(LockstepProperties properties, Reads reads) {
     private static final Set<ReadFrom> FROM_PRIMARY = Set.of(ReadFrom.UPSTREAM, ReadFrom.UPSTREAM_PREFERRED);
     private static final Set<ReadFrom> FROM_REPLICAS = Set.of(ReadFrom.REPLICA, ReadFrom.REPLICA_PREFERRED);
 
-    /** @param readFrom what the application has told Lettuce; it stays as fresh as it was, or becomes fresher */
+    /** @param readFrom the application's setting for Lettuce; reads stay at least as fresh as with it */
     static Views of(LockstepProperties properties, Optional<ReadFrom> readFrom) {
         Reads reads = properties.view();
         boolean propagated = properties.session().propagation() != Propagation.NONE;
@@ -52,7 +52,7 @@ record Views(LockstepProperties properties, Reads reads) {
         return with(reads == Reads.PRIMARY ? session.primary() : session.session());
     }
 
-    /** For the calls of one request whose token nobody can judge. */
+    /** For the calls of one request whose token cannot be checked against these servers. */
     View<String, String> onPrimary(Session session) {
         return with(session.primary());
     }

@@ -197,7 +197,7 @@ class AnswerKindsIT {
     @Test
     void aWriterTellsThatTheClientHasGone() throws Exception {
         MockHttpServletResponse response = new MockHttpServletResponse();
-        PrintWriter writer = new CommitNotice(response, () -> {}).getWriter();
+        PrintWriter writer = new NotifyingResponse(response, () -> {}).getWriter();
         assertThat(writer.checkError()).isFalse();
         response.getWriter().close();
         writer.print("too late");

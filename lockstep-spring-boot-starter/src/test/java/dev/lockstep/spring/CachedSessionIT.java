@@ -24,7 +24,7 @@ import org.springframework.context.ApplicationContext;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 
-/** A user's next request, on another process that keeps a cache's values, sees what his last one put there. */
+/** A user's next request, on another process that keeps a cache's values, sees what the previous one put there. */
 @Tag("long")
 class CachedSessionIT {
 
@@ -47,7 +47,7 @@ class CachedSessionIT {
                         news.removeAll(others);
                         news.forEach(LinkConnection::holdReplies);
                         try {
-                            RequestSession first = new RequestSession(factory(writer), null);
+                            RequestSession first = request(factory(writer), null);
                             first.enter();
                             cache(writer).put("apple", "new");
                             RequestSession.leave();
@@ -55,7 +55,7 @@ class CachedSessionIT {
                                     .as("what others see, who are promised no more than the lease")
                                     .isEqualTo("old");
 
-                            new RequestSession(factory(reader), first.token()).enter();
+                            request(factory(reader), first.token()).enter();
                             assertThat(cache(reader).get("apple", String.class)).isEqualTo("new");
                         } finally {
                             RequestSession.leave();
@@ -85,6 +85,10 @@ class CachedSessionIT {
 
     private static Cache cache(ApplicationContext pod) {
         return pod.getBean(CacheManager.class).getCache("prices");
+    }
+
+    private static RequestSession request(LockstepConnectionFactory only, String token) {
+        return new RequestSession(() -> new SessionFactories(new SessionServers(only), List.of()), token);
     }
 
     private static LockstepConnectionFactory factory(ApplicationContext pod) {

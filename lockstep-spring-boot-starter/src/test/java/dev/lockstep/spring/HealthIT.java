@@ -16,7 +16,7 @@ import org.springframework.data.redis.connection.RedisStandaloneConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
-/** Whose health is told, and by whom. */
+/** Which factories the health endpoint reports, and by which indicator. */
 class HealthIT {
 
     /** Stands for all that Lockstep does not replace. */

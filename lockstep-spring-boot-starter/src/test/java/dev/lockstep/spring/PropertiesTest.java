@@ -120,7 +120,7 @@ class PropertiesTest {
         for (String off : List.of("false", "no", "OFF", "0")) {
             Applications.runner()
                     .withPropertyValues("lockstep.enabled=" + off)
-                    .run(application -> assertThat(application).doesNotHaveBean(FactoryExchange.class));
+                    .run(application -> assertThat(application).doesNotHaveBean(FactoryReplacer.class));
         }
     }
 
@@ -162,10 +162,11 @@ class PropertiesTest {
                 LettuceClientConfiguration.builder()
                         .commandTimeout(Duration.ofMillis(100))
                         .build());
-        Deployment deployment = Servers.of(factory, properties(Map.of()));
+        Deployment deployment = FactoryDeployment.of(factory, properties(Map.of()));
         assertThat(deployment.timeout()).isEqualTo(Duration.ofSeconds(15));
         assertThat(deployment.socketTimeout()).isEqualTo(Duration.ofMillis(100));
-        assertThat(Servers.of(factory, properties(Map.of("lockstep.timeout", "2s", "lockstep.socket-timeout", "1s"))))
+        assertThat(FactoryDeployment.of(
+                        factory, properties(Map.of("lockstep.timeout", "2s", "lockstep.socket-timeout", "1s"))))
                 .satisfies(other -> assertThat(other.timeout()).isEqualTo(Duration.ofSeconds(2)))
                 .satisfies(other -> assertThat(other.socketTimeout()).isEqualTo(Duration.ofSeconds(1)));
     }
@@ -207,8 +208,8 @@ class PropertiesTest {
                 .withPropertyValues("lockstep.enabled=false", "spring.data.redis.host=10.0.0.1")
                 .withBean(RedisConnectionDetails.class, Container::new)
                 .run(application -> {
-                    Deployment found =
-                            Servers.of(application.getBean(LettuceConnectionFactory.class), properties(Map.of()));
+                    Deployment found = FactoryDeployment.of(
+                            application.getBean(LettuceConnectionFactory.class), properties(Map.of()));
                     assertThat(found.seeds()).containsExactly(new NodeAddress("10.0.0.2", 32768));
                     assertThat(found.password()).isEqualTo("s3cret");
                     assertThat(found.database()).isEqualTo(4);
@@ -244,7 +245,7 @@ class PropertiesTest {
             }
         }
         assertThat(all).contains("host", "lettuce.pool.max-active");
-        all.removeAll(Unused.NAMES);
+        all.removeAll(IgnoredSettings.NAMES);
         all.remove("ssl"); // of Spring Boot 2, refused by later ones
         all.removeIf(name -> name.startsWith("listener.")); // for the container of listeners, which stays as it is
         all.remove("masterreplica.nodes"); // counts, but Spring Boot 3.5 lacks it
@@ -277,13 +278,13 @@ class PropertiesTest {
         Applications.runner()
                 .withPropertyValues("lockstep.enabled=false")
                 .withPropertyValues(given)
-                .run(application -> found.set(
-                        Servers.of(application.getBean(LettuceConnectionFactory.class), properties(Map.of()))));
+                .run(application -> found.set(FactoryDeployment.of(
+                        application.getBean(LettuceConnectionFactory.class), properties(Map.of()))));
         return found.get();
     }
 
     private static Deployment deployment(RedisConfiguration where) {
-        return Servers.of(
+        return FactoryDeployment.of(
                 new LettuceConnectionFactory(where, LettuceClientConfiguration.defaultConfiguration()),
                 properties(Map.of()));
     }

@@ -40,7 +40,7 @@ import org.springframework.web.bind.annotation.RestController;
 import reactor.core.publisher.Hooks;
 import reactor.core.publisher.Mono;
 
-/** With WebFlux, a user sees what he has changed in a cache on a pod that keeps its values, too. */
+/** With WebFlux, users see their own changes to a cache on a pod that keeps its values, too. */
 @Isolated("Reactor passes the context on in the whole JVM")
 @Tag("long")
 class ReactiveCacheSessionIT {

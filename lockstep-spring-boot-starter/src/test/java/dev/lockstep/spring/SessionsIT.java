@@ -40,7 +40,7 @@ import org.springframework.web.client.RestClient;
 import org.springframework.web.reactive.function.client.WebClient;
 import reactor.core.publisher.Mono;
 
-/** A user's next request, on another process, sees what his last one wrote, while replicas are 300 ms behind. */
+/** A user's next request, on another process, sees what the previous one wrote, while replicas are 300 ms behind. */
 @Execution(ExecutionMode.SAME_THREAD)
 @TestInstance(Lifecycle.PER_CLASS)
 @Tag("long")

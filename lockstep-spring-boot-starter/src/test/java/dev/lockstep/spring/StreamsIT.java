@@ -41,7 +41,7 @@ import org.springframework.data.redis.listener.RedisMessageListenerContainer;
 import org.springframework.data.redis.stream.StreamMessageListenerContainer;
 import org.springframework.data.redis.stream.StreamReceiver;
 
-/** Whoever listens to streams, messages or events of keys goes on by himself when the servers are back. */
+/** Listeners of streams, messages and keyspace events continue by themselves when the servers are back. */
 @Tag("long")
 @Timeout(180) // of a reader that hangs
 class StreamsIT {

@@ -14,15 +14,15 @@ import org.junit.jupiter.api.Test;
 /** One text holds what was seen of several deployments, and released pods find the main one in it. */
 class TokenTextTest {
 
-    private static SeenPart cluster(int number, int shards) {
+    private static TokenPart cluster(int number, int shards) {
         Map<String, Position> positions = new LinkedHashMap<>();
         for (int i = 1; i <= shards; i++) {
             positions.put("slots-%016x".formatted(i), new Position("f%019x%020x".formatted(number, i), 1_000_000L * i));
         }
-        return new SeenPart("%016x".formatted(number), positions);
+        return new TokenPart("%016x".formatted(number), positions);
     }
 
-    private static String write(SeenPart main, SeenPart... others) {
+    private static String write(TokenPart main, TokenPart... others) {
         String text = TokenText.write(List.of(others), main, () -> {});
         assertThat(SessionCookie.of(text, true, "/shop").toString()).hasSizeLessThan(4096);
         return text;
@@ -49,8 +49,8 @@ class TokenTextTest {
                 .containsExactlyInAnyOrder(cluster(1, 40), cluster(2, 3), cluster(3, 0));
         assertThat(TokenText.read(write(cluster(1, 100), cluster(2, 3))))
                 .containsExactlyInAnyOrder(cluster(1, 0), cluster(2, 3));
-        SeenPart[] many = IntStream.range(2, 200).mapToObj(i -> cluster(i, 1)).toArray(SeenPart[]::new);
-        assertThat(TokenText.read(write(cluster(1, 1), many))).containsExactly(SeenPart.untold(SeenPart.ALL));
+        TokenPart[] many = IntStream.range(2, 200).mapToObj(i -> cluster(i, 1)).toArray(TokenPart[]::new);
+        assertThat(TokenText.read(write(cluster(1, 1), many))).containsExactly(TokenPart.untold(TokenPart.ALL));
     }
 
     @Test
@@ -58,7 +58,7 @@ class TokenTextTest {
         String text = write(cluster(1, 2), cluster(2, 2));
         for (int i = 0; i < text.length(); i++) {
             for (String damage : List.of("", "~", "%", "%0A", ";", "0")) {
-                List<SeenPart> parts;
+                List<TokenPart> parts;
                 try {
                     parts = TokenText.read(text.substring(0, i) + damage + text.substring(i + 1));
                 } catch (IllegalArgumentException refused) {

@@ -10,18 +10,18 @@ import java.util.function.ToLongFunction;
 /** What caches count that Spring Boot has no meters for. */
 final class CacheMeters implements MeterBinder {
 
-    private final CacheExchange exchange;
+    private final CacheManagerReplacer replacer;
     private final Collection<String> nearCaches;
 
     /** @param nearCaches the names of the caches that are kept in this JVM */
-    CacheMeters(CacheExchange exchange, Collection<String> nearCaches) {
-        this.exchange = exchange;
+    CacheMeters(CacheManagerReplacer replacer, Collection<String> nearCaches) {
+        this.replacer = replacer;
         this.nearCaches = nearCaches;
     }
 
     @Override
     public void bindTo(MeterRegistry registry) {
-        FunctionCounter.builder("lockstep.cache.bypassed", exchange, CacheMeters::bypassed)
+        FunctionCounter.builder("lockstep.cache.bypassed", replacer, CacheMeters::bypassed)
                 .description("Reads of caches that did without Redis, since it could not be reached")
                 .register(registry);
         for (String name : nearCaches) {
@@ -30,19 +30,19 @@ final class CacheMeters implements MeterBinder {
         }
     }
 
-    private static double bypassed(CacheExchange exchange) {
-        return exchange.made().stream().mapToLong(LockstepCaches::bypassed).sum();
+    private static double bypassed(CacheManagerReplacer replacer) {
+        return replacer.made().stream().mapToLong(LockstepCaches::bypassed).sum();
     }
 
     private void add(MeterRegistry registry, String cache, String result, ToLongFunction<NearValues> value) {
-        FunctionCounter.builder("lockstep.near.cache.reads", exchange, all -> count(all, cache, value))
+        FunctionCounter.builder("lockstep.near.cache.reads", replacer, all -> count(all, cache, value))
                 .tags(Tags.of("cache", cache, "result", result))
                 .description("Reads of what is kept in this JVM")
                 .register(registry);
     }
 
-    private static double count(CacheExchange exchange, String cache, ToLongFunction<NearValues> value) {
-        return exchange.made().stream()
+    private static double count(CacheManagerReplacer replacer, String cache, ToLongFunction<NearValues> value) {
+        return replacer.made().stream()
                 .map(caches -> caches.near().get(cache))
                 .filter(near -> near != null)
                 .mapToLong(value)

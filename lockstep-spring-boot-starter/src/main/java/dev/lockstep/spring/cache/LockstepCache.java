@@ -24,8 +24,8 @@ import org.springframework.data.redis.connection.RedisConnection;
 import reactor.core.publisher.Mono;
 
 /**
- * A cache whose entries in Redis are those of Spring's own, byte for byte, which asks this JVM first if it may, loads a value once for
- * all who ask, and does without Redis while that cannot be reached.
+ * An ordinary Spring cache, with the same bytes in Redis as Spring's own. It checks its near cache first, loads a value once for all
+ * callers, and bypasses Redis while that cannot be reached.
  */
 final class LockstepCache extends RedisCache {
 
@@ -41,7 +41,7 @@ final class LockstepCache extends RedisCache {
             CacheStatisticsCollector statistics,
             Clearing clearing,
             Outages outages,
-            Loads loads) {}
+            SharedLoads loads) {}
 
     private static final CompletableFuture<Void> DONE = CompletableFuture.completedFuture(null);
 
@@ -65,7 +65,7 @@ final class LockstepCache extends RedisCache {
     protected @Nullable Object lookup(Object key) {
         byte[] name = nameOf(key);
         Session session = near == null ? null : common.factory().session();
-        Tracked<Kept> there = near == null ? null : near.find(name, session);
+        Tracked<NearValue> there = near == null ? null : near.find(name, session);
         return there != null ? counted(there.value()) : outages.read(name, () -> ask(key, name, session));
     }
 
@@ -73,7 +73,7 @@ final class LockstepCache extends RedisCache {
         if (near == null) {
             return super.lookup(key);
         }
-        Kept found;
+        NearValue found;
         try {
             found = near.read(name);
         } catch (RuntimeException e) {
@@ -87,8 +87,8 @@ final class LockstepCache extends RedisCache {
         return known == null ? failure : known;
     }
 
-    /** What the writer counts when it is asked. */
-    private @Nullable Object counted(@Nullable Kept found) {
+    /** Updates the statistics as Spring's writer does for a read. */
+    private @Nullable Object counted(@Nullable NearValue found) {
         common.statistics().incGets(getName());
         if (found == null) {
             common.statistics().incMisses(getName());
@@ -102,7 +102,7 @@ final class LockstepCache extends RedisCache {
     public CompletableFuture<ValueWrapper> retrieve(Object key) {
         byte[] name = nameOf(key);
         Session session = near == null ? null : common.factory().session();
-        Tracked<Kept> there = near == null ? null : near.find(name, session);
+        Tracked<NearValue> there = near == null ? null : near.find(name, session);
         if (there != null) {
             return CompletableFuture.completedFuture(toValueWrapper(counted(there.value())));
         }
@@ -131,7 +131,7 @@ final class LockstepCache extends RedisCache {
             return (T) known.get();
         }
         byte[] name = nameOf(key);
-        Loads.Turn turn = await(common.loads().turn(name, outages.isAway(name), Thread.currentThread()));
+        SharedLoads.Turn turn = await(common.loads().turn(name, outages.isAway(name), Thread.currentThread()));
         if (turn.brought() != null) {
             return (T) valueOf(turn.brought());
         }
@@ -148,7 +148,7 @@ final class LockstepCache extends RedisCache {
                     }
                 });
             }
-            forget(name); // that there was nothing
+            forget(name); // the near cache may have kept the miss
             loaded = bytes;
             return value;
         } finally {
@@ -156,7 +156,7 @@ final class LockstepCache extends RedisCache {
         }
     }
 
-    private static Loads.Turn await(CompletableFuture<Loads.Turn> turn) {
+    private static SharedLoads.Turn await(CompletableFuture<SharedLoads.Turn> turn) {
         try {
             return turn.get();
         } catch (InterruptedException e) {
@@ -177,12 +177,12 @@ final class LockstepCache extends RedisCache {
                         ? CompletableFuture.completedFuture((T) known.get())
                         : common.loads()
                                 .turn(name, outages.isAway(name), null)
-                                .thenComposeAsync(turn -> load(key, name, turn, loader), MayWait.LATER));
+                                .thenComposeAsync(turn -> load(key, name, turn, loader), BlockingThreads.LATER));
     }
 
     @SuppressWarnings("unchecked")
     private <T> CompletableFuture<T> load(
-            Object key, byte[] name, Loads.Turn turn, Supplier<CompletableFuture<T>> loader) {
+            Object key, byte[] name, SharedLoads.Turn turn, Supplier<CompletableFuture<T>> loader) {
         if (turn.brought() != null) {
             return CompletableFuture.completedFuture((T) valueOf(turn.brought()));
         }
@@ -224,7 +224,7 @@ final class LockstepCache extends RedisCache {
         byte[] name = nameOf(key);
         byte[] bytes = bytesOf(value);
         common.loads().overtake(name);
-        if (MayWait.here()) {
+        if (BlockingThreads.here()) {
             Duration life = lifeOf(key, value);
             outages.write(this, name, () -> getCacheWriter().put(getName(), name, bytes, life));
         } else {
@@ -254,7 +254,7 @@ final class LockstepCache extends RedisCache {
     public void evict(Object key) {
         byte[] name = nameOf(key);
         common.loads().overtake(name);
-        if (MayWait.here()) {
+        if (BlockingThreads.here()) {
             outages.write(this, name, () -> remove(name));
         } else {
             outages.writeLater(this, name, () -> removeLater(name));
@@ -294,10 +294,10 @@ final class LockstepCache extends RedisCache {
 
     @Override
     public void clear() {
-        if (MayWait.here()) {
+        if (BlockingThreads.here()) {
             invalidate();
         } else {
-            MayWait.LATER.execute(this::invalidate);
+            BlockingThreads.LATER.execute(this::invalidate);
         }
     }
 
@@ -306,7 +306,7 @@ final class LockstepCache extends RedisCache {
         common.loads().overtakeAll();
         outages.empty(this);
         forgetAll();
-        return false; // nobody has counted
+        return false; // it is not known whether there were entries
     }
 
     @Override
@@ -321,7 +321,6 @@ final class LockstepCache extends RedisCache {
         }
     }
 
-    /** Removes all entries in Redis. */
     void removeAll() {
         if (common.clearing() != Clearing.DEFAULT) {
             super.clear();
@@ -334,9 +333,9 @@ final class LockstepCache extends RedisCache {
         } while (!done);
     }
 
-    /** The same in steps: each call makes one, and says whether it was the last. A step that has failed can be repeated. */
+    /** As {@link #removeAll}, one step per call; true after the last. A failed step can be repeated. */
     BooleanSupplier removal() {
-        Sweep sweep = new Sweep(
+        ScanRemoval sweep = new ScanRemoval(
                 common.factory(), nameOf("*"), count -> common.statistics().incDeletesBy(getName(), count));
         return () -> {
             if (common.clearing() != Clearing.OWN) {
@@ -367,12 +366,12 @@ final class LockstepCache extends RedisCache {
         return name.length >= prefix && Arrays.equals(one, 0, prefix, name, 0, prefix);
     }
 
-    /** Without one, emptying it empties the whole database. */
+    /** Without a prefix, clearing the cache clears the whole database. */
     boolean hasPrefix() {
         return !createCacheKey("").isEmpty();
     }
 
-    /** This JVM need not wait for the news of its own change. */
+    /** Drops a key that this JVM has changed, without waiting for the invalidation. */
     private void forget(byte[] name) {
         if (near != null) {
             near.forget(name);

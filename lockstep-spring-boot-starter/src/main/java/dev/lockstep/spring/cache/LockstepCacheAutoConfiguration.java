@@ -20,21 +20,21 @@ import org.springframework.core.env.Environment;
 public class LockstepCacheAutoConfiguration {
 
     @Bean
-    static CacheExchange lockstepCacheExchange(
+    static CacheManagerReplacer lockstepCacheExchange(
             ConfigurableListableBeanFactory beans,
             ObjectProvider<LockstepProperties> client,
             ObjectProvider<LockstepCacheProperties> properties) {
-        return new CacheExchange(beans, client, properties);
+        return new CacheManagerReplacer(beans, client, properties);
     }
 
     @Bean
     @Lazy(false)
-    static IdleSettings lockstepIdleCacheSettings(
+    static IneffectiveSettings lockstepIdleCacheSettings(
             ConfigurableListableBeanFactory beans,
             Environment environment,
-            CacheExchange exchange,
+            CacheManagerReplacer replacer,
             LockstepCacheProperties properties) {
-        return new IdleSettings(beans, environment, exchange, properties);
+        return new IneffectiveSettings(beans, environment, replacer, properties);
     }
 
     /** Counters for monitoring, beside those of Spring Boot. */
@@ -43,8 +43,8 @@ public class LockstepCacheAutoConfiguration {
     static class Metering {
 
         @Bean
-        CacheMeters lockstepCacheMeters(CacheExchange exchange, LockstepCacheProperties properties) {
-            return new CacheMeters(exchange, properties.nearCache().keySet());
+        CacheMeters lockstepCacheMeters(CacheManagerReplacer replacer, LockstepCacheProperties properties) {
+            return new CacheMeters(replacer, properties.nearCache().keySet());
         }
     }
 }

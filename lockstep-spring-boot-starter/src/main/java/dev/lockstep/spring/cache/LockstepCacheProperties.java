@@ -36,7 +36,7 @@ public record LockstepCacheProperties(
             @DefaultValue("500ms") Duration lease) {
 
         public NearCache {
-            NearCacheSpec.entries(entries).lease(lease); // says what is wrong with them, if anything is
+            NearCacheSpec.entries(entries).lease(lease); // validates both
         }
 
         NearCacheSpec spec() {

@@ -20,7 +20,7 @@ import org.springframework.data.redis.cache.RedisCacheConfiguration;
 import org.springframework.data.redis.cache.RedisCacheManager;
 import org.springframework.util.ReflectionUtils;
 
-/** All caches of an application: those of another kind by their names, and the others in Redis. */
+/** The cache manager: returns the cache that a {@link NamedCaches} has, else a {@link LockstepCache}. */
 final class LockstepCaches extends RedisCacheManager implements AutoCloseable {
 
     private static final Logger log = LoggerFactory.getLogger(LockstepCaches.class);
@@ -37,8 +37,8 @@ final class LockstepCaches extends RedisCacheManager implements AutoCloseable {
     private final Map<String, Cache> decided = new ConcurrentHashMap<>();
 
     /**
-     * @param springs what Spring Boot has made, which has no caches yet
-     * @param nearView what is kept in this JVM is read by
+     * @param springs the manager that Spring Boot has made, which has no caches yet
+     * @param nearView the view through which the near caches read
      */
     LockstepCaches(
             RedisCacheManager springs,
@@ -48,9 +48,9 @@ final class LockstepCaches extends RedisCacheManager implements AutoCloseable {
             ObjectProvider<NamedCaches> otherKinds) {
         super(
                 common.writer(),
-                SpringsOwn.defaults(springs),
+                CacheManagerParts.defaults(springs),
                 springs.isAllowRuntimeCacheCreation(),
-                SpringsOwn.configurations(springs));
+                CacheManagerParts.configurations(springs));
         setTransactionAware(springs.isTransactionAware());
         this.springs = springs;
         this.common = common;
@@ -59,7 +59,7 @@ final class LockstepCaches extends RedisCacheManager implements AutoCloseable {
         this.otherKinds = otherKinds;
     }
 
-    /** What has been kept in this JVM, by the names of the caches. */
+    /** The near caches, by name. */
     Map<String, NearValues> near() {
         return near;
     }
@@ -126,7 +126,7 @@ final class LockstepCaches extends RedisCacheManager implements AutoCloseable {
         return wanted == null ? null : near.computeIfAbsent(name, any -> new NearValues(nearView, wanted.spec()));
     }
 
-    /** Overrides a method of Spring 7. The application may have told Spring Data how it wants that done. */
+    /** Overrides a method of Spring 7. The application may have configured how Spring Data resets caches. */
     public void resetCaches() {
         if (RESET != null) {
             ReflectionUtils.invokeMethod(RESET, springs);

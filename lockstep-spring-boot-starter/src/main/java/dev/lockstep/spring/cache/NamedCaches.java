@@ -11,6 +11,6 @@ public interface NamedCaches {
     @Nullable
     Cache cache(String name);
 
-    /** Those that are known. */
+    /** The names of the known caches of this kind. */
     Collection<String> names();
 }

@@ -10,42 +10,42 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
-/** What is kept of one cache in this JVM, for requests that may have seen more than this JVM, too. */
+/** The near cache of one Spring cache. It also serves requests that have seen more than this JVM has. */
 final class NearValues implements AutoCloseable {
 
-    private final NearCache<byte[], Kept> kept;
+    private final NearCache<byte[], NearValue> kept;
     private final LongAdder hits = new LongAdder();
 
     NearValues(View<?, ?> view, NearCacheSpec spec) {
-        kept = NearCache.over(view.codec(Kept.CODEC), spec);
+        kept = NearCache.over(view.codec(NearValue.CODEC), spec);
     }
 
     /**
-     * What may be shown without asking anybody; null if one has to ask.
+     * The kept value, if it is valid without contacting a server; else null.
      *
      * @param session of the request; null if there is none
      */
     @Nullable
-    Tracked<Kept> find(byte[] key, @Nullable Session session) {
-        Tracked<Kept> found = session == null ? kept.kept(key) : kept.kept(key, session);
+    Tracked<NearValue> find(byte[] key, @Nullable Session session) {
+        Tracked<NearValue> found = session == null ? kept.kept(key) : kept.kept(key, session);
         if (found != null) {
             hits.increment();
         }
         return found;
     }
 
-    /** Asks for a value and keeps it; null if there is none. */
+    /** Reads a value from Redis and keeps it; null if there is none. */
     @Nullable
-    Kept read(byte[] key) {
+    NearValue read(byte[] key) {
         return kept.get(key);
     }
 
-    /** The same, without waiting. */
-    CompletionStage<@Nullable Kept> readLater(byte[] key) {
+    /** As {@link #read}, without waiting. */
+    CompletionStage<@Nullable NearValue> readLater(byte[] key) {
         return kept.getAsync(key);
     }
 
-    /** Whether what was just read may be shown: a replica may have answered that lacks what the session has seen elsewhere. */
+    /** Whether the value just read may be returned: a replica may lack what the session has seen elsewhere. */
     boolean mayShow(byte[] key, @Nullable Session session) {
         return session == null || kept.kept(key, session) != null;
     }

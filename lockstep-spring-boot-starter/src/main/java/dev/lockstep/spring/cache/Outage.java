@@ -10,19 +10,19 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import org.springframework.data.redis.connection.RedisConnection;
 
-/** What has to be removed from a shard before anybody here reads from it again. Thread-safe. */
+/** The keys that this process must remove from a shard before it reads from it again. Thread-safe. */
 final class Outage {
 
     private static final Logger log = LoggerFactory.getLogger(Outage.class);
 
-    /** Beyond it a cache is emptied as a whole. */
+    /** With more changed keys than this, the whole cache is cleared. */
     private static final int MOST = 100_000;
 
     private static final int REMOVED_TOGETHER = 500;
 
     private final LockstepConnectionFactory factory;
     private final byte[] probe;
-    private final Emptyings emptyings;
+    private final PendingClears pendingClears;
 
     @GuardedBy("this")
     private final Set<ByteBuffer> changed = new LinkedHashSet<>();
@@ -37,13 +37,13 @@ final class Outage {
     private volatile boolean takesWrites;
 
     /** @param probe a key whose shard is back once it can be read */
-    Outage(LockstepConnectionFactory factory, byte[] probe, Emptyings emptyings) {
+    Outage(LockstepConnectionFactory factory, byte[] probe, PendingClears pendingClears) {
         this.factory = factory;
         this.probe = probe;
-        this.emptyings = emptyings;
+        this.pendingClears = pendingClears;
     }
 
-    /** The key will be removed; false if it is too late to ask for that. */
+    /** Notes a key for removal; false if the outage is over already. */
     synchronized boolean note(LockstepCache cache, byte[] key) {
         ByteBuffer name = ByteBuffer.wrap(key);
         if (over || changed.contains(name)) {
@@ -67,7 +67,7 @@ final class Outage {
     }
 
     /**
-     * Removes it all. Fails if the shard cannot be reached, and may then be called again.
+     * Removes all noted keys. Fails if the shard cannot be reached, and may then be called again.
      *
      * @param relapse runs if changes have gone to the shard, and are noted again from now on
      */
@@ -97,9 +97,9 @@ final class Outage {
         return name.array();
     }
 
-    /** What is noted from now on is noted anew, and so will be removed once more. With nothing left it is over. */
+    /** Takes the next keys to remove. A key that is noted again is removed again. The outage ends when none is left. */
     private synchronized List<ByteBuffer> take() {
-        overflown.stream().filter(LockstepCache::hasPrefix).forEach(emptyings::add);
+        overflown.stream().filter(LockstepCache::hasPrefix).forEach(pendingClears::add);
         overflown.clear();
         List<ByteBuffer> some = changed.stream().limit(REMOVED_TOGETHER).toList();
         some.forEach(changed::remove);

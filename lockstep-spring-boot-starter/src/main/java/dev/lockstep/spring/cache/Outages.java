@@ -5,8 +5,9 @@ import dev.lockstep.client.OutcomeUnknownException;
 import dev.lockstep.client.RefusedException;
 import dev.lockstep.spring.LockstepConnectionFactory;
 import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.internal.Causes;
+import dev.lockstep.topology.internal.KeySlot;
 import io.lettuce.core.RedisCommandTimeoutException;
-import io.lettuce.core.cluster.SlotHash;
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
@@ -26,16 +27,16 @@ import org.springframework.dao.QueryTimeoutException;
 import org.springframework.data.redis.RedisConnectionFailureException;
 import reactor.core.scheduler.Schedulers;
 
-/** Which shards cannot be reached, so that caches do without them until they can. */
+/** Tracks the shards that cannot be reached, so that caches bypass them until they are back. */
 final class Outages implements AutoCloseable {
-    /* One read finds out, and waits for it; those after it do not. What is written meanwhile is not in Redis, where an older value
-     * may be. So its key is removed there before anybody here reads from that shard again. A write that was under way when an outage
-     * began removes its key afterwards, too: a later one for the same key may only have been noted. */
+    /* Only the read that detects an outage waits. Writes during the outage do not reach Redis, which may keep older values. So this
+     * process removes their keys before it reads from that shard again. A write that was under way when an outage began removes its
+     * key afterwards, too: a later one for the same key may only have been noted. */
 
     private static final Logger log = LoggerFactory.getLogger(Outages.class);
     private static final long RETRY_MILLIS = 100;
 
-    /** In the place of a shard: all of them. */
+    /** Stands for all shards. */
     private static final String ALL = "";
 
     private final LockstepConnectionFactory factory;
@@ -43,22 +44,22 @@ final class Outages implements AutoCloseable {
     private final Map<String, Outage> byShard = new ConcurrentHashMap<>();
     private final AtomicInteger begun = new AtomicInteger();
     private final LongAdder bypassed = new LongAdder();
-    private final Emptyings emptyings;
+    private final PendingClears pendingClears;
     private volatile boolean closed;
 
     /** @param patience how long a read waits for a shard before the value is loaded; null if calls fail instead */
     Outages(LockstepConnectionFactory factory, @Nullable Duration patience) {
         this.factory = factory;
         this.patience = patience;
-        this.emptyings = new Emptyings(factory);
+        this.pendingClears = new PendingClears(factory);
     }
 
-    /** Reads that were answered as if there was nothing, since nobody could be asked. */
+    /** The reads that counted as misses because Redis could not be reached. */
     long bypassed() {
         return bypassed.sum();
     }
 
-    /** Whether a read of this key has to do without Redis now. It is counted. */
+    /** Whether a read of this key must bypass Redis now; counts the read if so. */
     boolean bypasses(byte[] key) {
         if (!isAway(key)) {
             return false;
@@ -68,7 +69,7 @@ final class Outages implements AutoCloseable {
     }
 
     boolean isAway(byte[] key) {
-        return outageOf(key) != null || emptyings.cover(key);
+        return outageOf(key) != null || pendingClears.cover(key);
     }
 
     private @Nullable Outage outageOf(byte[] key) {
@@ -95,7 +96,7 @@ final class Outages implements AutoCloseable {
         }
     }
 
-    /** As {@link #read}, for a question that is under way; without an answer its future ends on a thread that may wait. */
+    /** As {@link #read}, for a read that was sent; without a value its future completes on a thread that may block. */
     <T> CompletableFuture<@Nullable T> readLater(byte[] key, CompletableFuture<@Nullable T> question) {
         CompletableFuture<@Nullable T> answer = patience == null
                 ? question
@@ -104,7 +105,7 @@ final class Outages implements AutoCloseable {
                     return null;
                 });
         return answer.thenCompose(value -> value == null
-                ? CompletableFuture.supplyAsync(() -> null, MayWait.LATER)
+                ? CompletableFuture.supplyAsync(() -> null, BlockingThreads.LATER)
                 : CompletableFuture.completedFuture(value));
     }
 
@@ -124,7 +125,7 @@ final class Outages implements AutoCloseable {
             return;
         }
         try {
-            if (emptyings.cover(key)) {
+            if (pendingClears.cover(key)) {
                 hurried(change); // no read has found out whether the shard is there
             } else {
                 change.run();
@@ -148,7 +149,7 @@ final class Outages implements AutoCloseable {
         }
     }
 
-    /** As {@link #write}, for a value that was loaded: nobody waits for longer than for a read. */
+    /** As {@link #write}, for a value that was loaded: the caller waits no longer than for a read. */
     void fill(LockstepCache cache, byte[] key, Runnable change) {
         write(cache, key, () -> hurried(change));
     }
@@ -164,14 +165,14 @@ final class Outages implements AutoCloseable {
         }
     }
 
-    /** As {@link #write}, for a change that nobody waits for here. */
+    /** As {@link #write}, for a change that the caller does not wait for. */
     CompletableFuture<Void> writeLater(LockstepCache cache, byte[] key, Supplier<CompletableFuture<Void>> change) {
         int before = begun.get();
         if (noted(cache, key)) {
             return CompletableFuture.completedFuture(null);
         }
         CompletableFuture<Void> changed = change.get();
-        if (patience != null && emptyings.cover(key)) {
+        if (patience != null && pendingClears.cover(key)) {
             changed = changed.copy().orTimeout(patience.toMillis(), TimeUnit.MILLISECONDS);
         }
         return changed.exceptionally(failure -> {
@@ -180,7 +181,7 @@ final class Outages implements AutoCloseable {
                 })
                 .thenRun(() -> {
                     if (begun.get() != before) {
-                        MayWait.LATER.execute(() -> write(cache, key, () -> cache.remove(key)));
+                        BlockingThreads.LATER.execute(() -> write(cache, key, () -> cache.remove(key)));
                     }
                 });
     }
@@ -194,15 +195,12 @@ final class Outages implements AutoCloseable {
     /** Whether the key will be removed, in place of a change. */
     private boolean noted(LockstepCache cache, byte[] key) {
         Outage outage = outageOf(key);
-        if (outage == null || outage.takesWrites()) {
-            return false;
-        }
-        return outage.note(cache, key);
+        return outage != null && !outage.takesWrites() && outage.note(cache, key);
     }
 
     /** Empties a cache now, or as soon as all shards can be reached. */
     void empty(LockstepCache cache) {
-        if (byShard.isEmpty() && !emptyings.has(cache)) {
+        if (byShard.isEmpty() && !pendingClears.has(cache)) {
             try {
                 cache.removeAll();
                 return;
@@ -216,13 +214,13 @@ final class Outages implements AutoCloseable {
                         NestedExceptionUtils.getMostSpecificCause(e).getMessage());
             }
         }
-        emptyings.add(cache);
+        pendingClears.add(cache);
     }
 
     /** The outage of the key's shard, which begins now if there is none. */
     private Outage begin(byte[] key, RuntimeException failure) {
         String shard = shardOf(key);
-        Outage outage = new Outage(factory, key, emptyings);
+        Outage outage = new Outage(factory, key, pendingClears);
         Outage earlier = byShard.putIfAbsent(shard, outage);
         if (earlier != null) {
             return earlier;
@@ -266,13 +264,13 @@ final class Outages implements AutoCloseable {
         if (shards.size() < 2) {
             return shards.isEmpty() ? ALL : shards.get(0).name();
         }
-        Shard shard = factory.lockstep().topology().shardOf(SlotHash.getSlot(key));
+        Shard shard = factory.lockstep().topology().shardOf(KeySlot.of(key));
         return shard == null ? ALL : shard.name();
     }
 
-    /** Whether nobody has answered, as opposed to an answer that is an error. */
+    /** Whether no server answered, as opposed to an error reply. */
     static boolean isOutage(Throwable failure) {
-        for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
+        for (Throwable cause : Causes.of(failure)) {
             if (cause instanceof RefusedException) {
                 return false;
             }
@@ -291,8 +289,8 @@ final class Outages implements AutoCloseable {
     @Override
     public void close() {
         closed = true;
-        emptyings.close();
-        List<String> left = emptyings.names();
+        pendingClears.close();
+        List<String> left = pendingClears.names();
         if (!left.isEmpty()) {
             log.warn(
                     "The application ends before it could empty the caches {}. Clear them again when Redis is back",

@@ -12,11 +12,11 @@ import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.util.ReflectionUtils;
 
 /**
- * What Spring's own way to write caches is made of.
+ * The parts of Spring's default cache writer, read by reflection.
  *
  * @param factory the servers that it writes to
  * @param statistics where it counts
- * @param writer the same, but that each call returns when the server has answered
+ * @param writer an equal writer whose calls wait for the server's reply
  * @param clearing how it empties a cache
  */
 record WriterParts(
@@ -24,14 +24,14 @@ record WriterParts(
         CacheStatisticsCollector statistics,
         RedisCacheWriter writer,
         Clearing clearing) {
-    /* Since Spring Data 4 it returns earlier if nobody has asked it not to, and then nobody learns that a write has failed. How it
-     * was made cannot be asked of it, nor can it be made so with the release of Spring Data that this is compiled against. */
+    /* Since Spring Data 4 the writer does not wait by default, so a failed write goes unnoticed. It has no getters, and the
+     * release of Spring Data that this module is compiled against cannot create a waiting one. */
 
     private static final String ASYNCHRONOUS = "asynchronousWrites";
 
     /** How a writer empties a cache. */
     enum Clearing {
-        /** By KEYS, which holds up the server: a {@link Sweep} takes its place. */
+        /** By KEYS, which holds up the server: a {@link ScanRemoval} takes its place. */
         DEFAULT,
         /** By Spring's SCAN, or under a lock. A sweep removes the same entries, and takes over after an outage. */
         CHOSEN,
@@ -39,7 +39,7 @@ record WriterParts(
         OWN
     }
 
-    /** @throws IllegalStateException if it is not made of that, with the reason */
+    /** @throws IllegalStateException if the writer lacks these parts; the message says why */
     static WriterParts of(RedisCacheWriter writer) {
         if (!writer.getClass().getName().equals("org.springframework.data.redis.cache.DefaultRedisCacheWriter")) {
             throw new IllegalStateException("they are written by the application's own "

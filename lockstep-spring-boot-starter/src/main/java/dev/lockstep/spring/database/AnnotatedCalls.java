@@ -38,11 +38,11 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 import org.springframework.util.function.SingletonSupplier;
 
 /**
- * Arranges what surrounds methods with annotations for caches beside a database.
+ * Arranges the advisors around methods whose annotations name a database cache.
  *
- * <p>Spring mostly has the transaction within the cache, so that a hit needs no connection. That is right for {@code @Cacheable}; but
- * {@code @CacheEvict} and {@code @CachePut} would come after the commit. So for methods with these the transaction comes first. And
- * each {@link Call} is marked, and within it the method itself.
+ * <p>Spring usually runs the transaction inside the cache's interceptor, so that a hit needs no connection. That suits
+ * {@code @Cacheable}, but {@code @CacheEvict} and {@code @CachePut} would come after the commit. So for these, the transaction moves
+ * outside. Further advisors mark each {@link CachedCall}, and the method's own run within it.
  */
 final class AnnotatedCalls implements SmartInstantiationAwareBeanPostProcessor {
 
@@ -62,7 +62,7 @@ final class AnnotatedCalls implements SmartInstantiationAwareBeanPostProcessor {
      * @param transactions for repositories that begin their own
      * @param attributes what @Transactional says
      * @param caches names of the caches beside a database
-     * @param strict those that must be told before a commit
+     * @param strict those that must get their changes before a commit
      */
     AnnotatedCalls(
             BeanFactory beans,
@@ -131,10 +131,11 @@ final class AnnotatedCalls implements SmartInstantiationAwareBeanPostProcessor {
         return new Arranged(only(Pointcut.TRUE, some), what);
     }
 
-    /** Around all that a cache is asked for. */
+    /** Runs around Spring's cache interceptor. */
     private @Nullable Object call(MethodInvocation method) throws Throwable {
         Class<?> type = typeOf(method);
-        Call call = Call.begin(!putting.matches(method.getMethod(), type), isApart(method.getMethod(), type));
+        CachedCall call =
+                CachedCall.begin(!putting.matches(method.getMethod(), type), isApart(method.getMethod(), type));
         try {
             return method.proceed();
         } finally {
@@ -147,14 +148,14 @@ final class AnnotatedCalls implements SmartInstantiationAwareBeanPostProcessor {
         return target == null ? method.getMethod().getDeclaringClass() : target.getClass();
     }
 
-    /** Around a method whose changes may be committed although it fails. */
+    /** Runs around a method whose changes may be committed although it fails. */
     private @Nullable Object change(MethodInvocation method, SingletonSupplier<FailedChanges> failed) throws Throwable {
         Object result;
         try {
             result = method.proceed();
         } catch (Throwable e) {
             // With soon-equal the method's own transaction may have ended already.
-            if (!Call.sawOnlyRollbacks()
+            if (!CachedCall.sawOnlyRollbacks()
                     || TransactionSynchronizationManager.isActualTransactionActive()
                     || transactionOf(method.getMethod(), typeOf(method)) == null) {
                 failed.obtain().evict(method);
@@ -175,7 +176,7 @@ final class AnnotatedCalls implements SmartInstantiationAwareBeanPostProcessor {
         return source == null ? null : source.getTransactionAttribute(method, type);
     }
 
-    /** Whether the method puts the current transaction aside, so that it does not matter what that one has done. */
+    /** Whether the method suspends the current transaction, so that it does not matter what that one has done. */
     private boolean isApart(Method method, Class<?> type) {
         if (!TransactionSynchronizationManager.isActualTransactionActive()) {
             return false;
@@ -184,19 +185,19 @@ final class AnnotatedCalls implements SmartInstantiationAwareBeanPostProcessor {
         return wanted != null && wanted.getPropagationBehavior() == TransactionDefinition.PROPAGATION_REQUIRES_NEW;
     }
 
-    /** Around the method alone. */
+    /** Runs inside Spring's cache interceptor, around the method itself. */
     private @Nullable Object run(MethodInvocation method) throws Throwable {
-        Call.running(true);
+        CachedCall.running(true);
         Object result;
         try {
             result = method.proceed();
         } finally {
-            Call.running(false);
+            CachedCall.running(false);
         }
-        return Call.following(result);
+        return CachedCall.following(result);
     }
 
-    /** Those of Spring Data have their transactions within, where nobody can come between them and the cache. */
+    /** A repository of Spring Data begins its transactions in an inner proxy, whose advisor cannot be moved here. */
     private static boolean isRepository(Advised proxy) {
         Class<?> target = proxy.getTargetClass();
         return target != null && TransactionalProxy.class.isAssignableFrom(target);
@@ -219,7 +220,7 @@ final class AnnotatedCalls implements SmartInstantiationAwareBeanPostProcessor {
                 || operation.getCacheNames().stream().anyMatch(names::contains);
     }
 
-    /** Ours: who has one has all. */
+    /** Marks the advisors of this class: a proxy that has one is arranged already. */
     private static final class Arranged extends DefaultPointcutAdvisor {
 
         Arranged(Pointcut where, Advice what) {
@@ -227,7 +228,7 @@ final class AnnotatedCalls implements SmartInstantiationAwareBeanPostProcessor {
         }
     }
 
-    /** Methods with an annotation for a cache. */
+    /** Matches the methods that have a certain cache annotation. */
     private final class Methods extends StaticMethodMatcher {
 
         private final Predicate<CacheOperation> wanted;

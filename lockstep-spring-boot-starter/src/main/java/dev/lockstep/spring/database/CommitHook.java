@@ -10,7 +10,8 @@ import org.springframework.transaction.TransactionExecutionListener;
 import org.springframework.transaction.TransactionStatus;
 
 /**
- * Comes last before each commit, after everybody's {@code beforeCommit}, on every transaction manager of the application.
+ * Reports a transaction's changes to the caches just before its commit, after all {@code beforeCommit} callbacks. It listens
+ * to every transaction manager.
  *
  * <p>It must not throw a {@link TransactionException}: Spring would not roll back, but commit by {@code setAutoCommit(true)}.
  */
@@ -32,7 +33,7 @@ final class CommitHook implements TransactionExecutionListener, BeanPostProcesso
         if (transaction.isNested() || transaction.isRollbackOnly()) {
             return;
         }
-        Call.transactionEnds(true);
+        CachedCall.transactionEnds(true);
         if (TransactionChanges.find() == null) {
             return;
         }
@@ -55,6 +56,6 @@ final class CommitHook implements TransactionExecutionListener, BeanPostProcesso
 
     @Override
     public void beforeRollback(TransactionExecution transaction) {
-        Call.transactionEnds(false);
+        CachedCall.transactionEnds(false);
     }
 }

@@ -30,7 +30,7 @@ import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
 /**
- * Stands between a DataSource and JdbcTemplate, JPA, MyBatis or a transaction manager, and hands out {@link WatchedConnection}s.
+ * Sits between a DataSource and JdbcTemplate, JPA, MyBatis or a transaction manager, and hands out {@link WatchedConnection}s.
  * Without a transaction these give their connection back before the cached method returns, too early to ask it which server answered.
  *
  * <p>The DataSource bean stays as it is, since Spring Boot reads its fields. Binding one connection to the whole method would be

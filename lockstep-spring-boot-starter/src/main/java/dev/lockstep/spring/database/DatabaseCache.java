@@ -16,20 +16,20 @@ import org.springframework.cache.support.SimpleValueWrapper;
 import org.springframework.dao.DataAccessResourceFailureException;
 
 /**
- * A cache whose values come from a database, by methods of the application. What is put by {@code @CachePut} or evicted counts as a
- * change in the current transaction: others are never shown it before the commit.
+ * A cache whose values come from a database, by methods of the application. A {@code @CachePut} or an eviction counts as a change
+ * in the current transaction: other callers never see it before the commit.
  */
 final class DatabaseCache implements Cache {
 
     private static final Logger log = LoggerFactory.getLogger(DatabaseCache.class);
 
     private final String name;
-    private final Opening opening;
+    private final CacheOpener opening;
     private final AtomicBoolean late = new AtomicBoolean();
     private final AtomicBoolean cold = new AtomicBoolean();
 
-    /** @param opening what it is made of, once that can be reached */
-    DatabaseCache(String name, Opening opening) {
+    /** @param opening opens the cache once its database can be reached */
+    DatabaseCache(String name, CacheOpener opening) {
         this.name = name;
         this.opening = opening;
     }
@@ -52,29 +52,29 @@ final class DatabaseCache implements Cache {
         return opening.get().values();
     }
 
-    Source source() {
+    ValueSource source() {
         return opening.get().source();
     }
 
     /** @param key null if it is the whole cache */
     void addTo(Changes changes, @Nullable Object key) {
-        if (key == null || Key.hasManyTexts(key)) {
+        if (key == null || StructuredKey.hasManyTexts(key)) {
             changes.addAll(values());
         } else {
-            changes.add(values(), List.of(Key.of(key, textOf(key))));
+            changes.add(values(), List.of(StructuredKey.of(key, textOf(key))));
         }
     }
 
     /** Spring's own cache, if that still answers this read. */
     private @Nullable Cache before(Object key) {
-        Opening.Parts parts = opening.find();
-        return parts == null || parts.before() == null || isChangedHere(Key.of(key, textOf(key)))
+        CacheOpener.OpenCache parts = opening.find();
+        return parts == null || parts.before() == null || isChangedHere(StructuredKey.of(key, textOf(key)))
                 ? null
                 : parts.before();
     }
 
     /** The load of this key, which ends now; null if there is none. */
-    private @Nullable Load take(Call call, Object key) {
+    private @Nullable PendingLoad take(CachedCall call, Object key) {
         return opening.find() == null ? null : call.take(this, textOf(key));
     }
 
@@ -84,7 +84,7 @@ final class DatabaseCache implements Cache {
 
     @Override
     public @Nullable ValueWrapper get(Object key) {
-        return find(key, Call.current());
+        return find(key, CachedCall.current());
     }
 
     /** Whether the current transaction has changed it, so that only this transaction sees what it has written. */
@@ -94,23 +94,23 @@ final class DatabaseCache implements Cache {
     }
 
     /** @param call whose method is called if nothing is found; null if the value will not be kept */
-    private @Nullable ValueWrapper find(Object key, @Nullable Call call) {
-        Opening.Parts parts = opening.find();
+    private @Nullable ValueWrapper find(Object key, @Nullable CachedCall call) {
+        CacheOpener.OpenCache parts = opening.find();
         if (parts == null) {
             return null;
         }
         String text = parts.entries().textOf(key);
-        Object whole = Key.of(key, text);
+        Object whole = StructuredKey.of(key, text);
         if (isChangedHere(whole)) {
             return null;
         }
         if (parts.before() != null) {
             return parts.before().get(key);
         }
-        if (call == null || !call.onlyReads() || Call.isLoading(this, text)) {
+        if (call == null || !call.onlyReads() || CachedCall.isLoading(this, text)) {
             return found(parts.values().peek(whole));
         }
-        // Only a transaction of this source is put aside by another one of it, with all that JPA has of it.
+        // A new transaction suspends only a transaction of the same source, together with its JPA state.
         boolean apart = call.isApart() && parts.source().inUse() != null;
         if (!apart && !parts.source().showsNewest()) {
             ValueWrapper found = found(parts.values().peek(whole));
@@ -128,7 +128,7 @@ final class DatabaseCache implements Cache {
             lookup.close();
             return null;
         }
-        Load load = new Load(this, text, lookup, parts.source(), apart);
+        PendingLoad load = new PendingLoad(this, text, lookup, parts.source(), apart);
         if (load.isInVain()) {
             load.giveUp(); // now, so that nobody waits for it
             willNotKeep();
@@ -172,20 +172,20 @@ final class DatabaseCache implements Cache {
         if (before != null) {
             return before.get(key, loader);
         }
-        Call call = Call.beginLoading();
+        CachedCall call = CachedCall.beginLoading();
         try {
             ValueWrapper found = find(key, call);
             if (found != null) {
                 return unwrapped(found);
             }
             T value;
-            Call.running(true);
+            CachedCall.running(true);
             try {
                 value = loader.call();
             } catch (Exception e) {
                 throw new ValueRetrievalException(key, loader, e);
             } finally {
-                Call.running(false);
+                CachedCall.running(false);
             }
             keep(call, key, value);
             return value;
@@ -211,20 +211,20 @@ final class DatabaseCache implements Cache {
         if (before != null) {
             return before.retrieve(key, loader);
         }
-        Call call = Call.beginLoading();
+        CachedCall call = CachedCall.beginLoading();
         try {
             ValueWrapper found = find(key, call);
             if (found != null) {
                 return CompletableFuture.completedFuture(unwrapped(found));
             }
             CompletableFuture<T> loading;
-            Call.running(true);
+            CachedCall.running(true);
             try {
                 loading = loader.get();
             } finally {
-                Call.running(false);
+                CachedCall.running(false);
             }
-            Load load = take(call, key);
+            PendingLoad load = take(call, key);
             return load == null
                     ? loading
                     : loading.whenComplete((value, failure) -> {
@@ -239,10 +239,10 @@ final class DatabaseCache implements Cache {
         }
     }
 
-    /** From {@code @Cacheable}: what a method has loaded. From anybody else: a change, which may not be committed. */
+    /** Keeps a value that a {@code @Cacheable} method has loaded. Any other put is a change, which may never be committed. */
     @Override
     public void put(Object key, @Nullable Object value) {
-        Call call = Call.current();
+        CachedCall call = CachedCall.current();
         if (call != null && call.onlyReads()) {
             keep(call, key, value);
         } else {
@@ -250,12 +250,12 @@ final class DatabaseCache implements Cache {
         }
     }
 
-    private void keep(Call call, Object key, @Nullable Object value) {
+    private void keep(CachedCall call, Object key, @Nullable Object value) {
         Cache before = before(key);
         if (before != null) {
             before.put(key, value);
         }
-        Load load = take(call, key);
+        PendingLoad load = take(call, key);
         if (load == null) {
             return;
         }
@@ -306,7 +306,7 @@ final class DatabaseCache implements Cache {
         evictPlain(key);
     }
 
-    /** Others may have got an older value between the commit and now. */
+    /** Warns once that readers may have got an older value between the commit and this change. */
     void wasToldLate() {
         if (level() != LockstepDatabaseProperties.Level.SOON_EQUAL && late.compareAndSet(false, true)) {
             log.warn(
@@ -317,9 +317,9 @@ final class DatabaseCache implements Cache {
         }
     }
 
-    /** Removes what processes use that are not yet never-older. */
+    /** Removes the entry of Spring's own cache, which processes read that are not never-older yet. */
     void evictPlain(@Nullable Object key) {
-        Opening.Parts parts = opening.get();
+        CacheOpener.OpenCache parts = opening.get();
         if (!parts.evictsEntries()) {
             return;
         }

@@ -25,7 +25,7 @@ import org.springframework.dao.DataAccessException;
 import org.springframework.dao.DataAccessResourceFailureException;
 import org.springframework.data.redis.cache.RedisCacheManager;
 
-/** The caches of an application that stand beside a database, by their names. */
+/** The database caches of an application, by name. */
 final class DatabaseCaches implements NamedCaches, SmartInitializingSingleton, AutoCloseable {
 
     private static final Logger log = LoggerFactory.getLogger(DatabaseCaches.class);
@@ -36,7 +36,7 @@ final class DatabaseCaches implements NamedCaches, SmartInitializingSingleton, A
 
     private final ConfigurableListableBeanFactory beans;
     private final Environment environment;
-    private final Sources sources;
+    private final ValueSources sources;
     private final boolean createsTables;
     private final Map<String, DatabaseCache> caches = new LinkedHashMap<>();
 
@@ -44,12 +44,12 @@ final class DatabaseCaches implements NamedCaches, SmartInitializingSingleton, A
             ConfigurableListableBeanFactory beans, Environment environment, LockstepDatabaseProperties properties) {
         this.beans = beans;
         this.environment = environment;
-        sources = new Sources(beans);
+        sources = new ValueSources(beans);
         createsTables = properties.database().createTables();
         properties.cache().forEach((name, wanted) -> {
             Level level = wanted.database();
             if (level != null) {
-                caches.put(name, new DatabaseCache(name, new Opening(level, () -> open(name, wanted, level))));
+                caches.put(name, new DatabaseCache(name, new CacheOpener(level, () -> open(name, wanted, level))));
             }
         });
     }
@@ -64,18 +64,18 @@ final class DatabaseCaches implements NamedCaches, SmartInitializingSingleton, A
         return caches.keySet();
     }
 
-    private Opening.Parts open(String name, Named wanted, Level level) {
+    private CacheOpener.OpenCache open(String name, Named wanted, Level level) {
         RedisCacheManager manager = manager();
         PlainEntries plain = PlainEntries.of(name, manager);
         try {
-            Source source = sources.of(name, level, wanted.dataSource());
+            ValueSource source = sources.of(name, level, wanted.dataSource());
             ReadThrough<Object, Object> values =
-                    values(source, plain.place(), Settings.of(name, level, plain, environment));
+                    values(source, plain.place(), CacheSpecs.of(name, level, plain, environment));
             boolean prepares = level == Level.PREPARE;
             if (prepares) {
                 forget(name, values);
             }
-            return new Opening.Parts(
+            return new CacheOpener.OpenCache(
                     values,
                     source,
                     plain,
@@ -90,7 +90,7 @@ final class DatabaseCaches implements NamedCaches, SmartInitializingSingleton, A
         }
     }
 
-    private ReadThrough<Object, Object> values(Source source, String place, CacheSpec<Object> spec)
+    private ReadThrough<Object, Object> values(ValueSource source, String place, CacheSpec<Object> spec)
             throws SQLException {
         try {
             return source.caches().cache(place, spec);
@@ -113,8 +113,8 @@ final class DatabaseCaches implements NamedCaches, SmartInitializingSingleton, A
     }
 
     /**
-     * What processes have kept that were never-older before, while others did not tell the cache of their changes, must not count once
-     * there are such processes again. Nobody waits for it: Redis may be away.
+     * Clears the entries that never-older processes kept earlier. Other processes may not have reported changes since, so these
+     * entries must be void when never-older processes return. Does not wait, since Redis may be away.
      */
     private static void forget(String name, ReadThrough<Object, Object> values) {
         Changes all = new Changes();
@@ -155,7 +155,7 @@ final class DatabaseCaches implements NamedCaches, SmartInitializingSingleton, A
         });
     }
 
-    /** Opens all, after everything else was made, migrations of the database included. */
+    /** Opens all caches, after everything else was made, migrations of the database included. */
     @Override
     public void afterSingletonsInstantiated() {
         if (beans.containsBean("org.springframework.cache.config.internalCacheAspect")) {

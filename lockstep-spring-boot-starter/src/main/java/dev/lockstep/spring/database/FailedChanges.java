@@ -29,7 +29,7 @@ final class FailedChanges extends CacheAspectSupport {
     private final Set<String> names;
 
     /**
-     * @param usual what evicts after a success
+     * @param usual Spring's interceptor, which evicts after a success
      * @param names of the caches beside a database; all others behave as Spring has it
      */
     FailedChanges(CacheAspectSupport usual, BeanFactory beans, Set<String> names) {

@@ -1,6 +1,5 @@
 package dev.lockstep.spring.database;
 
-import org.apache.ibatis.session.SqlSession;
 import org.hibernate.Session;
 import org.hibernate.engine.spi.SharedSessionContractImplementor;
 import org.mybatis.spring.SqlSessionHolder;
@@ -9,8 +8,8 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 import org.springframework.util.ClassUtils;
 
 /**
- * What JPA and MyBatis keep of a database for the current transaction or request. A load may get that again, however old it is, and
- * nobody else must be shown it.
+ * What JPA and MyBatis keep of a database for the current transaction or request. A load may return such an object, however old,
+ * and then must not be cached.
  */
 final class FirstLevelCaches {
 
@@ -34,7 +33,7 @@ final class FirstLevelCaches {
         return !JPA || Jpa.isEmpty();
     }
 
-    /** Empties what can be emptied without anybody noticing: results of MyBatis, which then asks again. */
+    /** Clears the only cache that can be cleared unnoticed: that of MyBatis, which then queries again. */
     static void empty() {
         if (MYBATIS) {
             MyBatis.empty();
@@ -66,7 +65,7 @@ final class FirstLevelCaches {
 
     private static final class Hibernate {
 
-        /** In doubt it is. */
+        /** True in doubt. */
         static boolean isConnected(EntityManagerHolder holder) {
             return !(holder.getEntityManager() instanceof Session session)
                     || session.unwrap(SharedSessionContractImplementor.class)
@@ -87,8 +86,7 @@ final class FirstLevelCaches {
             for (Object resource :
                     TransactionSynchronizationManager.getResourceMap().values()) {
                 if (resource instanceof SqlSessionHolder holder) {
-                    SqlSession session = holder.getSqlSession();
-                    session.clearCache();
+                    holder.getSqlSession().clearCache();
                 }
             }
         }

@@ -25,7 +25,7 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
 import org.springframework.util.ReflectionUtils;
 
 /** A database, reached by the connections that Spring's transactions use. */
-final class JdbcSource implements Source {
+final class JdbcSource implements ValueSource {
 
     /** Addresses whose driver sends what only reads to a replica: of MySQL and of MariaDB. */
     private static final Pattern ROUTED = Pattern.compile("^jdbc:[^/]*:(replication|load-?balance)");
@@ -38,19 +38,15 @@ final class JdbcSource implements Source {
     private final boolean known;
     private final Set<Connection> asked = Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
 
-    private JdbcSource(
-            DataSource source,
-            CachedDatabase caches,
-            int isolation,
-            boolean inAutocommit,
-            boolean routed,
-            boolean known) {
+    JdbcSource(DataSource source, CachedDatabase caches) throws SQLException {
         this.source = source;
         this.caches = caches;
-        this.isolation = isolation;
-        this.inAutocommit = inAutocommit;
-        this.routed = routed;
-        this.known = known;
+        known = isKnown(source);
+        try (Connection any = source.getConnection()) {
+            routed = ROUTED.matcher(String.valueOf(any.getMetaData().getURL())).find();
+            isolation = any.getTransactionIsolation();
+            inAutocommit = any.getAutoCommit();
+        }
     }
 
     /** The DataSource whose connections transactions have. */
@@ -58,15 +54,6 @@ final class JdbcSource implements Source {
         DataSource target =
                 source instanceof TransactionAwareDataSourceProxy proxy ? proxy.getTargetDataSource() : source;
         return target == null ? source : target;
-    }
-
-    static JdbcSource of(DataSource source, CachedDatabase caches) throws SQLException {
-        boolean known = isKnown(source);
-        try (Connection any = source.getConnection()) {
-            boolean routed =
-                    ROUTED.matcher(String.valueOf(any.getMetaData().getURL())).find();
-            return new JdbcSource(source, caches, any.getTransactionIsolation(), any.getAutoCommit(), routed, known);
-        }
     }
 
     /** Lockstep has a migration for each kind of database that it knows. */
@@ -118,7 +105,15 @@ final class JdbcSource implements Source {
 
     @Override
     public boolean mayShow(boolean older) {
-        return isInUse() && with(connection -> caches.mayKeepWhatWasReadBy(connection, older));
+        if (!isInUse()) {
+            return false;
+        }
+        Connection connection = DataSourceUtils.getConnection(source);
+        try {
+            return caches.mayKeepWhatWasReadBy(connection, older);
+        } finally {
+            DataSourceUtils.releaseConnection(connection, source);
+        }
     }
 
     /**
@@ -152,7 +147,7 @@ final class JdbcSource implements Source {
         }
     }
 
-    /** It does not tell otherwise. */
+    /** Reads a field, since the proxy has no getter for it. */
     private static boolean readsElsewhere(LazyConnectionDataSourceProxy proxy) {
         Field field = ReflectionUtils.findField(LazyConnectionDataSourceProxy.class, "readOnlyDataSource");
         if (field == null) {
@@ -174,19 +169,6 @@ final class JdbcSource implements Source {
             }
             changes.beforeCommit(connection);
             return true;
-        } finally {
-            DataSourceUtils.releaseConnection(connection, source);
-        }
-    }
-
-    private interface Question {
-        boolean of(Connection connection);
-    }
-
-    private boolean with(Question question) {
-        Connection connection = DataSourceUtils.getConnection(source);
-        try {
-            return question.of(connection);
         } finally {
             DataSourceUtils.releaseConnection(connection, source);
         }

@@ -70,12 +70,12 @@ public class LockstepDatabaseAutoConfiguration {
         }
     }
 
-    /** What it takes. */
+    /** The database caches, and the hooks that they need. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnClass(name = LIBRARY)
     static class Caches {
 
-        @Bean(Sources.BEAN)
+        @Bean(ValueSources.BEAN)
         DatabaseCaches databaseCaches(
                 ConfigurableListableBeanFactory beans, Environment environment, LockstepDatabaseProperties properties) {
             return new DatabaseCaches(beans, environment, properties);
@@ -115,7 +115,7 @@ public class LockstepDatabaseAutoConfiguration {
         }
     }
 
-    /** Says so when the application starts. */
+    /** Fails the application's start if lockstep-readthrough is missing. */
     @Configuration(proxyBeanMethods = false)
     @ConditionalOnMissingClass(LIBRARY)
     static class Missing {

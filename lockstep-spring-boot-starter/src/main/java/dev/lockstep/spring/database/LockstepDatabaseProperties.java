@@ -22,7 +22,7 @@ public record LockstepDatabaseProperties(
         NEVER_OLDER,
         /** Old values are gone soon after a commit. */
         SOON_EQUAL,
-        /** As without Lockstep, but changes are also told to other processes whose caches are never-older. */
+        /** As without Lockstep, but changes are also reported to other processes whose caches are never-older. */
         PREPARE
     }
 

@@ -18,21 +18,21 @@ final class PlainEntries extends RedisCache implements ValueCodec<Object> {
     }
 
     static PlainEntries of(String name, RedisCacheManager caches) {
-        return new PlainEntries(name, (RedisCacheWriter) told(caches, "getCacheWriter"), configuration(name, caches));
+        return new PlainEntries(name, (RedisCacheWriter) invoke(caches, "getCacheWriter"), configuration(name, caches));
     }
 
     /** The cache that the application would have without Lockstep's. */
     static Cache asBefore(String name, RedisCacheManager caches) {
-        return (Cache) told(caches, "createRedisCache", name, configuration(name, caches));
+        return (Cache) invoke(caches, "createRedisCache", name, configuration(name, caches));
     }
 
     private static RedisCacheConfiguration configuration(String name, RedisCacheManager caches) {
-        Object own = ((Map<?, ?>) told(caches, "getInitialCacheConfiguration")).get(name);
-        return (RedisCacheConfiguration) (own == null ? told(caches, "getDefaultCacheConfiguration") : own);
+        Object own = ((Map<?, ?>) invoke(caches, "getInitialCacheConfiguration")).get(name);
+        return (RedisCacheConfiguration) (own == null ? invoke(caches, "getDefaultCacheConfiguration") : own);
     }
 
-    /** Spring Data tells its subclasses only. */
-    private static Object told(RedisCacheManager caches, String name, Object... arguments) {
+    /** Calls a protected method of the manager. */
+    private static Object invoke(RedisCacheManager caches, String name, Object... arguments) {
         Class<?>[] types =
                 arguments.length == 0 ? new Class<?>[0] : new Class<?>[] {String.class, RedisCacheConfiguration.class};
         Method method = ReflectionUtils.findMethod(caches.getClass(), name, types);
@@ -48,7 +48,7 @@ final class PlainEntries extends RedisCache implements ValueCodec<Object> {
         return answer;
     }
 
-    /** By which all processes know a key. */
+    /** The text by which all processes know a key. */
     String textOf(Object key) {
         return convertKey(key);
     }

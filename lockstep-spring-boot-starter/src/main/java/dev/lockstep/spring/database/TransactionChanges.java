@@ -14,8 +14,8 @@ import org.springframework.transaction.support.TransactionSynchronization;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /**
- * What the current transaction changes in the caches: gathered while it runs, and told to all of them together just before its commit,
- * by {@link CommitHook}. Spring keeps it with the transaction, also while another one takes its place.
+ * What the current transaction changes in the caches. {@link CommitHook} reports the changes together just before the commit. Spring
+ * keeps this object with the transaction, also while that is suspended.
  */
 final class TransactionChanges implements TransactionSynchronization {
 
@@ -24,12 +24,12 @@ final class TransactionChanges implements TransactionSynchronization {
     /** Stands for all keys. */
     private static final Object ALL = new Object();
 
-    private final Map<Source, Changes> changes = new LinkedHashMap<>();
+    private final Map<ValueSource, Changes> changes = new LinkedHashMap<>();
     private final Map<DatabaseCache, Set<Object>> keys = new LinkedHashMap<>();
-    private final Set<Source> told = new HashSet<>();
+    private final Set<ValueSource> told = new HashSet<>();
     private @Nullable RuntimeException refusal;
 
-    /** Those of the current transaction; null if there are none. */
+    /** The changes of the current transaction; null if there are none. */
     static @Nullable TransactionChanges find() {
         if (TransactionSynchronizationManager.isSynchronizationActive()) {
             for (TransactionSynchronization one : TransactionSynchronizationManager.getSynchronizations()) {
@@ -41,7 +41,7 @@ final class TransactionChanges implements TransactionSynchronization {
         return null;
     }
 
-    /** Those of the current transaction; null if there is no transaction. */
+    /** The changes of the current transaction; null if there is no transaction. */
     static @Nullable TransactionChanges findOrBegin() {
         TransactionChanges known = find();
         if (known == null
@@ -55,14 +55,14 @@ final class TransactionChanges implements TransactionSynchronization {
 
     /** @param key null if it is the whole cache */
     void add(DatabaseCache cache, @Nullable Object key) {
-        Source source = cache.source();
+        ValueSource source = cache.source();
         Changes all = changes.computeIfAbsent(source, any -> new Changes());
         cache.addTo(all, key);
         keys.computeIfAbsent(cache, any -> new LinkedHashSet<>()).add(key == null ? ALL : key);
         told.remove(source);
     }
 
-    /** A cache cannot take a change, so that the transaction must not commit, even if its caller catches the failure. */
+    /** Blocks the commit since a cache could not take a change, even if the caller catches the failure. */
     void refuse(RuntimeException cause) {
         refusal = cause;
     }
@@ -72,19 +72,18 @@ final class TransactionChanges implements TransactionSynchronization {
         return all != null && all.has(cache.values(), key);
     }
 
-    /** The last thing before the commit. */
     void beforeCommit() throws SQLException {
         if (refusal != null) {
             throw new SQLException(refusal.getMessage(), refusal);
         }
-        for (Map.Entry<Source, Changes> one : changes.entrySet()) {
+        for (Map.Entry<ValueSource, Changes> one : changes.entrySet()) {
             if (one.getKey().beforeCommit(one.getValue())) {
                 told.add(one.getKey());
             }
         }
     }
 
-    /** What has to be done after the commit, or can still be done. */
+    /** Deletes the keys of soon-equal caches, and those that were not reported before the commit. */
     @Override
     public void afterCompletion(int status) {
         if (status == STATUS_ROLLED_BACK) {

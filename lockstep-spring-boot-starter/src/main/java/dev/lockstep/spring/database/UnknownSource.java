@@ -8,10 +8,10 @@ import java.sql.SQLFeatureNotSupportedException;
 import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
 
-/** Something that is reached by other ways than JDBC. Of its transactions nothing is known but when they end. */
-record UnknownSource(CachedDatabase caches) implements Source {
+/** A data store that is not reached by JDBC. The cache only learns when its transactions end. */
+record UnknownSource(CachedDatabase caches) implements ValueSource {
 
-    /** Nobody asks it: caches that are soon-equal need no connection, and methods of the application load their values. */
+    /** Never used: caches that are soon-equal need no connection, and methods of the application load their values. */
     static final DataSource NONE = (DataSource) Proxy.newProxyInstance(
             UnknownSource.class.getClassLoader(), new Class<?>[] {DataSource.class}, (proxy, method, arguments) -> {
                 throw new SQLFeatureNotSupportedException("This application has no DataSource");

@@ -46,10 +46,10 @@ final class WatchedConnection implements InvocationHandler {
         }
         if (Statement.class.isAssignableFrom(method.getReturnType())) {
             used = true;
-            Call.eachLoad(load -> load.uses(source, connection));
+            CachedCall.eachLoad(load -> load.uses(source, connection));
         } else if (used && method.getName().equals("close")) {
             used = false;
-            Call.eachLoad(load -> load.leaves(connection));
+            CachedCall.eachLoad(load -> load.leaves(connection));
             source.askIfNew(connection);
         }
         return AopUtils.invokeJoinpointUsingReflection(connection, method, arguments);

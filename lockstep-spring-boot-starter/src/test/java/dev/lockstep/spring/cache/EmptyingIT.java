@@ -156,7 +156,7 @@ class EmptyingIT {
                                 application.getBean(RedisConnectionFactory.class), own))
                         .build();
                 CacheManager caches = (CacheManager) application
-                        .getBean(CacheExchange.class)
+                        .getBean(CacheManagerReplacer.class)
                         .postProcessBeforeInitialization(springs, "cacheManager");
                 Cache prices = caches.getCache("prices");
                 prices.put("apple", "old");

@@ -237,7 +237,7 @@ class DatabaseCacheIT {
     void aRollbackLeavesNothing() {
         prices.of(id);
         assertThatThrownBy(() -> prices.change(id, 1, () -> {
-                    assertThat(prices.of(id + 300)).isNull(); // read by who has written: not for others
+                    assertThat(prices.of(id + 300)).isNull(); // read by the writer, so not cached
                     throw new IllegalStateException("no");
                 }))
                 .hasMessage("no");

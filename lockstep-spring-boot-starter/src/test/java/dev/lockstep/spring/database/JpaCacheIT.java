@@ -250,7 +250,7 @@ class JpaCacheIT {
         });
     }
 
-    /** What an entity's listener evicts is evicted in time only if JPA writes before the caches are told. */
+    /** What an entity's listener evicts is evicted in time only if JPA writes before the caches get the changes. */
     @Test
     void jpaWritesBeforeTheCachesAreTold() {
         assertThat(products.price(id)).isEqualTo(10 * id);

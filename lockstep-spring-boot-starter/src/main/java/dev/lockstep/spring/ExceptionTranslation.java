@@ -3,6 +3,7 @@ package dev.lockstep.spring;
 import dev.lockstep.client.NotSentException;
 import dev.lockstep.client.OutcomeUnknownException;
 import dev.lockstep.client.RefusedException;
+import dev.lockstep.topology.internal.Causes;
 import io.lettuce.core.RedisCommandTimeoutException;
 import io.lettuce.core.RedisException;
 import io.netty.handler.codec.DecoderException;
@@ -13,14 +14,14 @@ import org.springframework.dao.QueryTimeoutException;
 import org.springframework.data.redis.RedisConnectionFailureException;
 import org.springframework.data.redis.RedisSystemException;
 
-/** Lockstep's exceptions as Spring's, with the text that says what became of the call. */
-final class Failures {
+/** Translates Lockstep's exceptions into Spring's, and keeps the text that says what became of the call. */
+final class ExceptionTranslation {
 
-    private Failures() {}
+    private ExceptionTranslation() {}
 
-    /** Null if it is none of Lockstep's. */
+    /** Null if the failure is not one of Lockstep's. */
     static @Nullable DataAccessException translate(Throwable failure) {
-        for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
+        for (Throwable cause : Causes.of(failure)) {
             String message = String.valueOf(cause.getMessage());
             if (cause instanceof DecoderException) {
                 return new RedisSystemException(message, cause);

@@ -13,13 +13,13 @@ import jakarta.servlet.http.HttpServletResponse;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
-/** A request that gives notice before it is completed asynchronously, which sends the headers past all filters. */
-final class AsyncNotice extends HttpServletRequestWrapper {
+/** A request that runs a callback before its asynchronous completion, which sends the headers outside all filters. */
+final class NotifyingRequest extends HttpServletRequestWrapper {
 
     private final Runnable notice;
     private @Nullable Context context;
 
-    AsyncNotice(HttpServletRequest request, Runnable notice) {
+    NotifyingRequest(HttpServletRequest request, Runnable notice) {
         super(request);
         this.notice = notice;
     }
@@ -40,7 +40,7 @@ final class AsyncNotice extends HttpServletRequestWrapper {
         return given == null ? null : noticed(given); // MockMvc has none until it is started
     }
 
-    /** Always the same one: applications keep contexts in collections, and remove the one that an event names. */
+    /** Reuses the wrapper: applications keep contexts in collections, and remove the one that an event names. */
     private synchronized AsyncContext noticed(AsyncContext given) {
         if (context == null || !context.to.equals(given)) {
             context = new Context(given);
@@ -51,7 +51,7 @@ final class AsyncNotice extends HttpServletRequestWrapper {
     private final class Context implements AsyncContext {
 
         private final AsyncContext to;
-        private @Nullable CommitNotice original;
+        private @Nullable NotifyingResponse original;
 
         Context(AsyncContext to) {
             this.to = to;
@@ -76,7 +76,7 @@ final class AsyncNotice extends HttpServletRequestWrapper {
             }
             synchronized (this) {
                 if (original == null) {
-                    original = new CommitNotice((HttpServletResponse) given, notice);
+                    original = new NotifyingResponse((HttpServletResponse) given, notice);
                 }
                 return original;
             }

@@ -34,12 +34,12 @@ import org.springframework.util.ObjectUtils;
 import org.springframework.util.ReflectionUtils;
 import org.springframework.util.StringUtils;
 
-/** Where the servers of a factory of Spring Data Redis are, and how they are spoken to, as a {@link Deployment}. */
-final class Servers {
+/** Builds a {@link Deployment} from the addresses and connection settings of a Spring Data Redis factory. */
+final class FactoryDeployment {
     /* Read from the factory, not from properties: it has all that Spring Boot knows, from service connections and customizers
      * too, it is the same type in every release, and an application may have made it by itself. */
 
-    private static final Logger log = LoggerFactory.getLogger(Servers.class);
+    private static final Logger log = LoggerFactory.getLogger(FactoryDeployment.class);
 
     private static final int SENTINEL_PORT = 26379;
 
@@ -49,14 +49,14 @@ final class Servers {
     private final LettuceConnectionFactory factory;
     private final LettuceClientConfiguration client;
 
-    private Servers(LettuceConnectionFactory factory) {
+    private FactoryDeployment(LettuceConnectionFactory factory) {
         this.factory = factory;
         this.client = factory.getClientConfiguration();
     }
 
-    /** @throws IllegalArgumentException if they cannot be reached by Lockstep, with what to do */
+    /** @throws IllegalArgumentException if Lockstep cannot use these settings; the message says what to do */
     static Deployment of(LettuceConnectionFactory factory, LockstepProperties own) {
-        return new Servers(factory).deployment(own);
+        return new FactoryDeployment(factory).deployment(own);
     }
 
     private Deployment deployment(LockstepProperties own) {
@@ -96,7 +96,7 @@ final class Servers {
         return to.build();
     }
 
-    /** Spring Data tells of each kind but the static one. */
+    /** Reads the field, since Spring Data has a getter for each kind of configuration except the static one. */
     private @Nullable RedisConfiguration configuration() {
         Field field = ReflectionUtils.findField(LettuceConnectionFactory.class, CONFIGURATION_FIELD);
         if (field == null) {
@@ -185,7 +185,7 @@ final class Servers {
         }
     }
 
-    /** What an {@code SslBundle} has become. */
+    /** The TLS context from the options that Spring made of an {@code SslBundle}. */
     private static SSLContext context(SslOptions options) {
         if (!ObjectUtils.isEmpty(options.getProtocols()) || !ObjectUtils.isEmpty(options.getCipherSuites())) {
             log.warn("Lockstep ignores the ciphers and protocols of the SSL bundle, and uses those that"

@@ -13,12 +13,12 @@ import org.springframework.cache.interceptor.SimpleKey;
 import org.springframework.util.ReflectionUtils;
 
 /**
- * A key whose text may not tell it from others, such as {@code ("a,b", "c")} and {@code ("a", "b,c")}.
+ * A key whose text may equal that of another key, such as {@code ("a,b", "c")} and {@code ("a", "b,c")}.
  *
  * @param text what Spring makes of it: its name in Redis. Not a String, which the cache would take for a part of the key
- * @param original what the cache tells it from others by
+ * @param original the object by which the cache distinguishes it
  */
-record Key(Supplier<String> text, @Nullable Object original) {
+record StructuredKey(Supplier<String> text, @Nullable Object original) {
 
     /** A SimpleKey has no getter. */
     private static final Field PARAMS = Objects.requireNonNull(
@@ -35,7 +35,7 @@ record Key(Supplier<String> text, @Nullable Object original) {
                 || (key instanceof Number && !(key instanceof BigDecimal))
                 || key instanceof UUID
                 || key instanceof Enum;
-        return plain ? text : new Key(() -> text, opened(key));
+        return plain ? text : new StructuredKey(() -> text, opened(key));
     }
 
     /** Whether equal keys may have other texts: Spring writes the members of these in the order in which they come. */
@@ -45,7 +45,7 @@ record Key(Supplier<String> text, @Nullable Object original) {
 
     private static @Nullable Object opened(@Nullable Object key) {
         return key instanceof SimpleKey && ReflectionUtils.getField(PARAMS, key) instanceof Object[] params
-                ? Arrays.stream(params).map(Key::opened).toList()
+                ? Arrays.stream(params).map(StructuredKey::opened).toList()
                 : key;
     }
 

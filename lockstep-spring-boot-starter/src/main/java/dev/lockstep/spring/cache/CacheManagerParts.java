@@ -7,10 +7,10 @@ import org.springframework.data.redis.cache.RedisCacheManager;
 import org.springframework.data.redis.cache.RedisCacheWriter;
 import org.springframework.util.ReflectionUtils;
 
-/** What a {@link RedisCacheManager} was made with, and tells only to those who extend it. */
-final class SpringsOwn {
+/** Reads the settings of a {@link RedisCacheManager} that only its protected methods return. */
+final class CacheManagerParts {
 
-    private SpringsOwn() {}
+    private CacheManagerParts() {}
 
     static RedisCacheWriter writer(RedisCacheManager of) {
         return (RedisCacheWriter) ask(of, "getCacheWriter");

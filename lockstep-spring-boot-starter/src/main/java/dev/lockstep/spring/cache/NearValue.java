@@ -9,20 +9,19 @@ import org.jspecify.annotations.Nullable;
 /**
  * A value as it is kept in this JVM: its bytes, and the object made of them if all callers may have the same.
  *
- * <p>Others get one of their own each time, as from Redis: a caller may change what he is given. Thread-safe.
+ * <p>Otherwise each caller gets its own object, as from Redis, since it may change the object. Thread-safe.
  */
-final class Kept {
+final class NearValue {
 
-    /** Reads values as they are kept. */
-    static final RedisCodec<byte[], Kept> CODEC = new RedisCodec<>() {
+    static final RedisCodec<byte[], NearValue> CODEC = new RedisCodec<>() {
         @Override
         public byte[] decodeKey(ByteBuffer bytes) {
             return ByteArrayCodec.INSTANCE.decodeKey(bytes);
         }
 
         @Override
-        public Kept decodeValue(ByteBuffer bytes) {
-            return new Kept(ByteArrayCodec.INSTANCE.decodeValue(bytes));
+        public NearValue decodeValue(ByteBuffer bytes) {
+            return new NearValue(ByteArrayCodec.INSTANCE.decodeValue(bytes));
         }
 
         @Override
@@ -31,7 +30,7 @@ final class Kept {
         }
 
         @Override
-        public ByteBuffer encodeValue(Kept value) {
+        public ByteBuffer encodeValue(NearValue value) {
             return ByteArrayCodec.INSTANCE.encodeValue(value.bytes);
         }
     };
@@ -39,7 +38,7 @@ final class Kept {
     private final byte[] bytes;
     private volatile @Nullable Object shared;
 
-    private Kept(byte[] bytes) {
+    private NearValue(byte[] bytes) {
         this.bytes = bytes;
     }
 
@@ -51,7 +50,7 @@ final class Kept {
             return known;
         }
         Object made = reader.apply(bytes);
-        if (made != null && Unchanging.is(made.getClass())) {
+        if (made != null && ImmutableTypes.is(made.getClass())) {
             shared = made;
         }
         return made;

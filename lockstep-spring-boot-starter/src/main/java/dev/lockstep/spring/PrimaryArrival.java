@@ -8,12 +8,12 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The arrival of a primary. What an application does with its servers while it starts waits a moment for one; if there is none, the
- * application goes on, and that is done when one has come. Thread-safe.
+ * Waits for a primary while an application starts. Start-up work on Redis waits a moment for one. If there is none, the application
+ * continues, and the work runs when a primary appears. Thread-safe.
  */
-final class Arrival implements AutoCloseable {
+final class PrimaryArrival implements AutoCloseable {
 
-    private static final Logger log = LoggerFactory.getLogger(Arrival.class);
+    private static final Logger log = LoggerFactory.getLogger(PrimaryArrival.class);
 
     /** Finding the primary of a deployment that runs takes less, also when the JVM has just started. */
     private static final Duration MOMENT = Duration.ofSeconds(1);
@@ -26,11 +26,11 @@ final class Arrival implements AutoCloseable {
 
     private volatile boolean closed;
 
-    Arrival(View<String, String> view) {
+    PrimaryArrival(View<String, String> view) {
         this.view = view;
     }
 
-    /** Whether there is a primary, now or in a moment. Who has missed it once does not wait for it again. */
+    /** Whether there is a primary, now or in a moment. Does not wait while an earlier wait is still running. */
     synchronized boolean isSoon() {
         if (!coming.isDone()) {
             return false;
@@ -48,7 +48,7 @@ final class Arrival implements AutoCloseable {
         }
     }
 
-    /** Done once a primary answers; on a thread that may be blocked, if that takes a while. */
+    /** Completes when a primary answers; after a wait, on a thread that may block. */
     synchronized CompletableFuture<Void> whenThere() {
         if (coming.isDone()) {
             CompletableFuture<Void> next = new CompletableFuture<>();
@@ -70,13 +70,12 @@ final class Arrival implements AutoCloseable {
             } catch (RedisException e) {
                 log.debug("There is no primary yet", e);
             } catch (InterruptedException e) {
-                return; // nobody but a JVM that ends interrupts it
+                return; // only the JVM's shutdown interrupts this thread
             }
         }
         next.cancel(false);
     }
 
-    /** Nothing is waited for any more. */
     @Override
     public void close() {
         closed = true;

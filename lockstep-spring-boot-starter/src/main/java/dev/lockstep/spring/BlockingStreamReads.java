@@ -13,22 +13,22 @@ import org.springframework.data.redis.connection.RedisStreamCommands;
 import org.springframework.data.redis.connection.stream.StreamReadOptions;
 
 /**
- * Reads of streams that wait for news: if the primary dies meanwhile, or there is none, there was no news.
+ * Makes a blocking read of a stream return no entries, instead of an error, if the primary dies or there is none.
  *
- * <p>Spring Data ends the subscription of a stream's listener with the first error, and nobody would begin it again.
+ * <p>Spring Data ends the subscription of a stream's listener with the first error, and never restarts it.
  */
-final class StreamNews {
-    /* What a group's consumer was sent just before the primary died, and did not get, is pending for it, as after any lost
-     * connection: XPENDING and XCLAIM are made for that. */
+final class BlockingStreamReads {
+    /* Entries that the primary sent to a group's consumer just before it died, and that never arrived, stay pending, as
+     * after any lost connection: XPENDING and XCLAIM are made for that. */
 
-    private static final Logger log = LoggerFactory.getLogger(StreamNews.class);
+    private static final Logger log = LoggerFactory.getLogger(BlockingStreamReads.class);
 
-    private StreamNews() {}
+    private BlockingStreamReads() {}
 
     static RedisStreamCommands of(RedisStreamCommands commands) {
-        return StandIn.of(RedisStreamCommands.class, (method, arguments) -> {
+        return InterfaceProxy.of(RedisStreamCommands.class, (method, arguments) -> {
             try {
-                return StandIn.pass(commands, method, arguments);
+                return InterfaceProxy.pass(commands, method, arguments);
             } catch (DataAccessException e) {
                 if (!waits(arguments) || !waitedInVain(e.getCause())) {
                     throw e;
@@ -44,7 +44,7 @@ final class StreamNews {
                         .anyMatch(argument -> argument instanceof StreamReadOptions options && options.isBlocking());
     }
 
-    /** Whether a read that waited for news has failed only because the servers were away. */
+    /** Whether a blocking read has failed only because the servers were away. */
     static boolean waitedInVain(@Nullable Throwable cause) {
         boolean away = cause instanceof NoPrimaryException
                 || cause instanceof OutcomeUnknownException

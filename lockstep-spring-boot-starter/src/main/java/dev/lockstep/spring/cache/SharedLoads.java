@@ -9,19 +9,19 @@ import org.jspecify.annotations.Nullable;
 /**
  * One load for one key, however many threads and processes ask for it at once.
  *
- * <p>Whoever asks first loads. The others of this process wait for what he brings, and one of them tries if he fails. Between
- * processes it is settled by {@link Claims}. Thread-safe.
+ * <p>The first caller loads. The other threads of this process wait for its result, and one of them loads if it fails.
+ * {@link LoadClaims} decides between processes. Thread-safe.
  */
-final class Loads {
+final class SharedLoads {
 
     private final ConcurrentMap<ByteBuffer, Turn> underWay = new ConcurrentHashMap<>();
-    private final Claims claims;
+    private final LoadClaims claims;
 
-    Loads(Claims claims) {
+    SharedLoads(LoadClaims claims) {
         this.claims = claims;
     }
 
-    /** What has become of a wish to load a key: another one has brought the value, or the caller has to, and to end his turn. */
+    /** The outcome of asking to load a key: another caller has loaded the value, or this one must load it and end its turn. */
     final class Turn {
 
         private final ByteBuffer key;
@@ -29,7 +29,7 @@ final class Loads {
         private final @Nullable Thread loader;
         private final CompletableFuture<byte @Nullable []> result = new CompletableFuture<>();
         private byte @Nullable [] brought;
-        private volatile Claims.@Nullable Claim claim;
+        private volatile LoadClaims.@Nullable Claim claim;
         private volatile boolean overtaken;
 
         private Turn(byte[] name, @Nullable Thread loader) {
@@ -38,21 +38,21 @@ final class Loads {
             this.loader = loader;
         }
 
-        /** What another one has brought; null if the caller has to load. */
+        /** The value that another caller has loaded; null if the caller has to load. */
         byte @Nullable [] brought() {
             return brought;
         }
 
         /**
-         * Whether this process has changed the key since the load began, so that what was loaded may be old. To be asked again after it
-         * was written: a later change then comes later there, too.
+         * Whether this process has changed the key since the load began, so that what was loaded may be old. The caller must ask again
+         * after writing the value: a change after that also reaches Redis later.
          */
         boolean isOvertaken() {
             return overtaken;
         }
 
         /**
-         * Others may go on. Only the first call counts.
+         * Lets the waiting callers continue. Only the first call counts.
          *
          * @param value what was loaded; null if that has failed
          */
@@ -63,9 +63,9 @@ final class Loads {
             }
         }
 
-        /** Other processes may load it. */
+        /** Lets other processes load the key. */
         private void release() {
-            Claims.Claim held = claim;
+            LoadClaims.Claim held = claim;
             if (held != null) {
                 held.end();
             }
@@ -82,7 +82,7 @@ final class Loads {
      * Waits for the caller's turn, or for the value.
      *
      * @param alone whether to ask no other process
-     * @param loader who will load; null if nobody knows yet which thread does
+     * @param loader the thread that will load; null if that is not known yet
      */
     CompletableFuture<Turn> turn(byte[] key, boolean alone, @Nullable Thread loader) {
         Turn mine = new Turn(key, loader);
@@ -90,7 +90,7 @@ final class Loads {
         if (other == null) {
             return alone ? CompletableFuture.completedFuture(mine) : claimed(mine);
         }
-        if (loader != null && other.loader == loader) { // its loader asks for the value that it is to bring
+        if (loader != null && other.loader == loader) { // the loading thread asks for its own key
             return CompletableFuture.completedFuture(mine);
         }
         return other.result.thenCompose(value -> {
@@ -102,12 +102,12 @@ final class Loads {
         });
     }
 
-    /** This process is about to change a key: who asks for it from now on does not get what is being loaded. */
+    /** Call before this process changes a key, so that later callers do not get the result of a running load. */
     void overtake(byte[] key) {
         overtake(underWay.remove(ByteBuffer.wrap(key)));
     }
 
-    /** The same for all keys. */
+    /** As {@link #overtake(byte[])}, for all keys. */
     void overtakeAll() {
         underWay.keySet().forEach(key -> overtake(underWay.remove(key)));
     }

@@ -11,27 +11,27 @@ import org.slf4j.LoggerFactory;
 import org.springframework.core.NestedExceptionUtils;
 import reactor.core.scheduler.Schedulers;
 
-/** The caches that could not be emptied at once. Nobody here reads them until that is done in the background. Thread-safe. */
-final class Emptyings implements AutoCloseable {
+/** The caches that could not be cleared at once. This process bypasses them until it has cleared them. Thread-safe. */
+final class PendingClears implements AutoCloseable {
 
-    private static final Logger log = LoggerFactory.getLogger(Emptyings.class);
+    private static final Logger log = LoggerFactory.getLogger(PendingClears.class);
     private static final long AFTER_OUTAGE_MILLIS = 100;
     private static final long AFTER_ERROR_MILLIS = 2000;
 
     private final LockstepConnectionFactory factory;
 
-    /** With the number of demands: one that comes during a removal needs another removal. */
+    /** The number of requests for each cache: a request that comes during a removal needs another removal. */
     private final Map<LockstepCache, Long> demanded = new ConcurrentHashMap<>();
 
     private volatile boolean closed;
 
-    Emptyings(LockstepConnectionFactory factory) {
+    PendingClears(LockstepConnectionFactory factory) {
         this.factory = factory;
     }
 
     void add(LockstepCache cache) {
         if (demanded.merge(cache, 1L, Long::sum) == 1) {
-            new Emptying(cache).later(0);
+            new PendingClear(cache).later(0);
         }
     }
 
@@ -39,7 +39,7 @@ final class Emptyings implements AutoCloseable {
         return demanded.containsKey(cache);
     }
 
-    /** By the key, since caches without prefixes share their entries. */
+    /** Decides by the key, since caches without prefixes share their entries. */
     boolean cover(byte[] key) {
         return !demanded.isEmpty() && demanded.keySet().stream().anyMatch(cache -> cache.mayHave(key));
     }
@@ -54,14 +54,14 @@ final class Emptyings implements AutoCloseable {
     }
 
     /** Each step is a task of its own, since other tasks may queue on the same thread. */
-    private final class Emptying {
+    private final class PendingClear {
 
         private final LockstepCache cache;
         private BooleanSupplier removal;
         private long serves = 1;
         private boolean warned;
 
-        Emptying(LockstepCache cache) {
+        PendingClear(LockstepCache cache) {
             this.cache = cache;
             this.removal = cache.removal();
         }

@@ -15,26 +15,25 @@ import org.springframework.data.redis.connection.util.AbstractSubscription;
 /**
  * A subscription that was asked for while there was no primary: it begins when there is one. Thread-safe.
  *
- * <p>It is confirmed at once, as nobody can publish anything before either: a container of listeners, and the application with it,
- * would otherwise not start.
+ * <p>It is confirmed at once, since no client can publish without a primary either. Otherwise a listener container, and with it
+ * the application, would not start.
  */
-final class LaterSubscription extends AbstractSubscription {
+final class DeferredSubscription extends AbstractSubscription {
 
-    private static final Logger log = LoggerFactory.getLogger(LaterSubscription.class);
+    private static final Logger log = LoggerFactory.getLogger(DeferredSubscription.class);
 
-    private final Arrival arrival;
+    private final PrimaryArrival arrival;
     private final Supplier<Subscription> opener;
 
     private @Nullable Subscription begun;
 
-    /** @param opener makes the real one, without channels yet */
-    LaterSubscription(MessageListener listener, Arrival arrival, Supplier<Subscription> opener) {
+    /** @param opener opens the real subscription, without channels */
+    DeferredSubscription(MessageListener listener, PrimaryArrival arrival, Supplier<Subscription> opener) {
         super(listener);
         this.arrival = arrival;
         this.opener = opener;
     }
 
-    /** Has it begin as soon as that is possible. */
     void beginWhenPossible() {
         arrival.whenThere().thenRun(this::begin);
     }

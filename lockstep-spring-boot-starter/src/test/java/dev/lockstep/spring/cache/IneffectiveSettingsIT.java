@@ -30,7 +30,7 @@ import org.springframework.data.redis.connection.RedisConnectionFactory;
 @TestInstance(TestInstance.Lifecycle.PER_CLASS)
 @ExtendWith(OutputCaptureExtension.class)
 @Isolated("It captures the output of the JVM")
-class IdleSettingsIT {
+class IneffectiveSettingsIT {
 
     private static final String NEAR = "lockstep.near-cache.idle.entries=10";
     private static final String WARNING = "take no effect: lockstep.near-cache.idle.*";

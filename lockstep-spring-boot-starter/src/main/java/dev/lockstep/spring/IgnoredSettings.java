@@ -11,10 +11,10 @@ import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.core.env.Environment;
 import org.springframework.data.redis.connection.lettuce.LettuceClientConfiguration;
 
-/** The properties {@code spring.data.redis.*} and the options of Lettuce that mean nothing to Lockstep, or something else. */
-final class Unused {
+/** Logs the {@code spring.data.redis.*} properties and Lettuce options that Lockstep ignores or treats differently. */
+final class IgnoredSettings {
 
-    private static final Logger log = LoggerFactory.getLogger(Unused.class);
+    private static final Logger log = LoggerFactory.getLogger(IgnoredSettings.class);
 
     private static final String PREFIX = "spring.data.redis.";
     private static final String FAIL_FAST =
@@ -39,9 +39,9 @@ final class Unused {
             "jedis.pool.time-between-eviction-runs",
             "ssl.verify-hostname");
 
-    private Unused() {}
+    private IgnoredSettings() {}
 
-    /** Names those that are set, in one line each time an application starts. */
+    /** Logs those that are set, at each start of the application. */
     static void tell(Environment environment, LettuceClientConfiguration client, LockstepProperties own) {
         List<String> set = NAMES.stream()
                 .map(PREFIX::concat)
@@ -63,7 +63,7 @@ final class Unused {
                     FAIL_FAST);
         }
         List<String> options = new ArrayList<>(
-                client.getClientOptions().map(Unused::failingFast).orElse(List.of()));
+                client.getClientOptions().map(IgnoredSettings::failingFast).orElse(List.of()));
         Duration ofProperty =
                 Binder.get(environment).bind(timeout, Duration.class).orElse(RedisURI.DEFAULT_TIMEOUT_DURATION);
         Duration command = client.getCommandTimeout();

@@ -16,9 +16,9 @@ import org.springframework.core.env.Environment;
 import org.springframework.data.redis.cache.RedisCacheManager;
 
 /** Warns of the properties {@code lockstep.near-cache.*} and {@code lockstep.caching.*} that are set and take no effect. */
-final class IdleSettings implements SmartInitializingSingleton {
+final class IneffectiveSettings implements SmartInitializingSingleton {
 
-    private static final Logger log = LoggerFactory.getLogger(IdleSettings.class);
+    private static final Logger log = LoggerFactory.getLogger(IneffectiveSettings.class);
 
     private static final String USE_BOOTS =
             " Lockstep extends only the one that Spring Boot makes. Remove yours, and set expiry and"
@@ -26,17 +26,17 @@ final class IdleSettings implements SmartInitializingSingleton {
 
     private final ListableBeanFactory beans;
     private final Environment environment;
-    private final CacheExchange exchange;
+    private final CacheManagerReplacer replacer;
     private final LockstepCacheProperties properties;
 
-    IdleSettings(
+    IneffectiveSettings(
             ListableBeanFactory beans,
             Environment environment,
-            CacheExchange exchange,
+            CacheManagerReplacer replacer,
             LockstepCacheProperties properties) {
         this.beans = beans;
         this.environment = environment;
-        this.exchange = exchange;
+        this.replacer = replacer;
         this.properties = properties;
     }
 
@@ -67,7 +67,7 @@ final class IdleSettings implements SmartInitializingSingleton {
             return "lockstep.caching.enabled is false. Remove that property, or these";
         }
         Map<String, CacheManager> managers = beans.getBeansOfType(CacheManager.class); // makes a lazy one
-        if (!exchange.made().isEmpty()) {
+        if (!replacer.made().isEmpty()) {
             return isPassedOver()
                     ? "A CachingConfigurer gives the annotations a CacheManager of its own." + USE_BOOTS
                     : null;
@@ -78,13 +78,13 @@ final class IdleSettings implements SmartInitializingSingleton {
         }
         String name = managers.keySet().iterator().next();
         CacheManager manager = managers.values().iterator().next();
-        if (!exchange.isOfSpringBoot(name)) {
+        if (!replacer.isOfSpringBoot(name)) {
             return "The application makes its own CacheManager, the bean " + name + "." + USE_BOOTS;
         }
         return manager instanceof RedisCacheManager
-                ? "Caches stay as Spring Boot makes them: " + exchange.obstacle()
+                ? "Caches stay as Spring Boot makes them: " + replacer.obstacle()
                 : "Spring Boot has made a " + manager.getClass().getSimpleName()
-                        + ", whose caches are not in Redis. Set" + " spring.cache.type=redis";
+                        + ", whose caches are not in Redis. Set spring.cache.type=redis";
     }
 
     /** A manager of another class may pass calls on to that of Spring Boot. */

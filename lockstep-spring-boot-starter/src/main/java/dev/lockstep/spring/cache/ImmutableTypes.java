@@ -9,8 +9,8 @@ import java.util.Set;
 import java.util.UUID;
 import org.springframework.cache.support.NullValue;
 
-/** Which types have objects that nobody can change: simple values, enums, and records of nothing else. */
-final class Unchanging {
+/** Recognizes immutable types: simple values, enums, and records of nothing else. */
+final class ImmutableTypes {
 
     private static final Set<Class<?>> KNOWN = Set.of(
             String.class,
@@ -35,7 +35,7 @@ final class Unchanging {
         }
     };
 
-    private Unchanging() {}
+    private ImmutableTypes() {}
 
     static boolean is(Class<?> type) {
         return ANSWERS.get(type);

@@ -12,20 +12,20 @@ import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.util.ClassUtils;
 
 /** The databases of an application, each of which is opened once for all of its caches. */
-final class Sources implements AutoCloseable {
+final class ValueSources implements AutoCloseable {
 
     static final String BEAN = "lockstepDatabaseCaches";
 
     private final ConfigurableListableBeanFactory beans;
-    private final Map<Object, Source> open = new HashMap<>();
+    private final Map<Object, ValueSource> open = new HashMap<>();
     private boolean closed;
 
-    Sources(ConfigurableListableBeanFactory beans) {
+    ValueSources(ConfigurableListableBeanFactory beans) {
         this.beans = beans;
     }
 
-    /** @param wanted name of its bean; null if there is one only */
-    synchronized Source of(String cache, Level level, @Nullable String wanted) throws SQLException {
+    /** @param wanted name of its bean; null if there is only one */
+    synchronized ValueSource of(String cache, Level level, @Nullable String wanted) throws SQLException {
         if (closed) {
             throw new IllegalStateException("The cache " + cache + " was used after its application was closed");
         }
@@ -33,7 +33,7 @@ final class Sources implements AutoCloseable {
                 ? beans.getBeanNamesForType(DataSource.class)
                 : new String[0];
         if (known.length == 0 && level == Level.SOON_EQUAL) {
-            Source elsewhere = open.get(this);
+            ValueSource elsewhere = open.get(this);
             if (elsewhere == null) {
                 elsewhere = new UnknownSource(CachedDatabase.of(lockstep(), UnknownSource.NONE));
                 open.put(this, elsewhere);
@@ -45,9 +45,9 @@ final class Sources implements AutoCloseable {
             throw new IllegalStateException(refusal(cache, level, wanted, known));
         }
         DataSource source = JdbcSource.plain(beans.getBean(name, DataSource.class));
-        Source one = open.get(source);
+        ValueSource one = open.get(source);
         if (one == null) {
-            one = JdbcSource.of(source, CachedDatabase.of(lockstep(), source));
+            one = new JdbcSource(source, CachedDatabase.of(lockstep(), source));
             open.put(source, one);
             beans.registerDependentBean(name, BEAN); // so that its connections are given back in time
         }
@@ -81,7 +81,7 @@ final class Sources implements AutoCloseable {
     @Override
     public synchronized void close() {
         closed = true;
-        open.values().forEach(Source::close);
+        open.values().forEach(ValueSource::close);
         open.clear();
     }
 }

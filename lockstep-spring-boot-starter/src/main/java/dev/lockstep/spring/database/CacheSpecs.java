@@ -11,8 +11,8 @@ import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.core.env.Environment;
 import org.springframework.data.redis.cache.RedisCacheConfiguration;
 
-/** How a cache keeps its values: as Spring's own cache of that name would, where that can be said of both. */
-final class Settings {
+/** Derives a database cache's {@link CacheSpec} from the settings of Spring's own cache of that name. */
+final class CacheSpecs {
 
     private static final Duration LONGEST = Duration.ofDays(365);
     private static final Duration LONGEST_ABSENCE = Duration.ofMinutes(5);
@@ -32,7 +32,7 @@ final class Settings {
         }
     }
 
-    private Settings() {}
+    private CacheSpecs() {}
 
     static CacheSpec<Object> of(String name, Level level, PlainEntries plain, Environment environment) {
         RedisCacheConfiguration configuration = plain.getCacheConfiguration();

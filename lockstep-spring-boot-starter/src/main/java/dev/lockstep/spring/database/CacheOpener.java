@@ -18,18 +18,18 @@ import org.springframework.transaction.support.TransactionSynchronizationManager
  * <p>Opening takes connections from the pool. The first attempt belongs to the application's start. Later ones have a thread of their
  * own, since the callers may hold all connections by then.
  */
-final class Opening {
+final class CacheOpener {
 
     /**
-     * What a cache is made of.
+     * An open cache.
      *
-     * @param entries those that Spring's own cache of this name has
+     * @param entries the entries that Spring's own cache of this name has
      * @param before Spring's own cache, if it still answers reads
      * @param evictsEntries whether some process may read them
      */
-    record Parts(
+    record OpenCache(
             ReadThrough<Object, Object> values,
-            Source source,
+            ValueSource source,
             PlainEntries entries,
             @Nullable Cache before,
             boolean evictsEntries) {}
@@ -37,15 +37,15 @@ final class Opening {
     /** How long after the start of an attempt callers that hold connections still wait for it. */
     private static final long PATIENCE = TimeUnit.SECONDS.toNanos(1);
 
-    private record Attempt(CompletableFuture<Parts> result, long began) {}
+    private record Attempt(CompletableFuture<OpenCache> result, long began) {}
 
     private final Level level;
-    private final Supplier<Parts> opener;
-    private volatile @Nullable Parts parts;
+    private final Supplier<OpenCache> opener;
+    private volatile @Nullable OpenCache parts;
     private @Nullable Attempt last;
 
-    /** @param opener is asked again if it fails */
-    Opening(Level level, Supplier<Parts> opener) {
+    /** @param opener is called again after a failure */
+    CacheOpener(Level level, Supplier<OpenCache> opener) {
         this.level = level;
         this.opener = opener;
     }
@@ -59,8 +59,8 @@ final class Opening {
      *
      * @throws DataAccessResourceFailureException if the database is away, or the caller has to give its connection back first
      */
-    Parts get() {
-        Parts known = parts;
+    OpenCache get() {
+        OpenCache known = parts;
         if (known == null) {
             known = await(PATIENCE);
         }
@@ -74,19 +74,19 @@ final class Opening {
 
     /** For a reader, which can do without the cache: null if it is not open, and the caller may hold a connection. */
     @Nullable
-    Parts find() {
-        Parts known = parts;
+    OpenCache find() {
+        OpenCache known = parts;
         return known == null ? await(0) : known;
     }
 
     /** Completes when the cache is open, or this attempt has failed. */
-    CompletableFuture<Parts> later() {
+    CompletableFuture<OpenCache> later() {
         return attempt().result();
     }
 
-    private @Nullable Parts await(long patience) {
+    private @Nullable OpenCache await(long patience) {
         Attempt attempt = attempt();
-        CompletableFuture<@Nullable Parts> result = attempt.result().thenApply(open -> open);
+        CompletableFuture<@Nullable OpenCache> result = attempt.result().thenApply(open -> open);
         if (TransactionSynchronizationManager.isSynchronizationActive()
                 || !TransactionSynchronizationManager.getResourceMap().isEmpty()) {
             result = result.completeOnTimeout(
@@ -107,15 +107,15 @@ final class Opening {
                 return last;
             }
             // During the start, another thread could not get the beans that this one is making.
-            thread = last == null ? Runnable::run : Opening::inBackground;
+            thread = last == null ? Runnable::run : CacheOpener::inBackground;
             last = next;
         }
         next.result().completeAsync(this::open, thread);
         return next;
     }
 
-    private Parts open() {
-        Parts open = opener.get();
+    private OpenCache open() {
+        OpenCache open = opener.get();
         parts = open;
         return open;
     }

@@ -5,8 +5,8 @@ import dev.lockstep.readthrough.Changes;
 import java.sql.SQLException;
 import org.jspecify.annotations.Nullable;
 
-/** Where the values of some caches come from, as the thread that asks sees it. */
-interface Source extends AutoCloseable {
+/** The database behind some caches, as the calling thread sees it. */
+interface ValueSource extends AutoCloseable {
 
     CachedDatabase caches();
 
@@ -17,17 +17,17 @@ interface Source extends AutoCloseable {
     @Nullable
     Object inUse();
 
-    /** Whether what is loaded on this thread from now on can be what is committed now. Without asking anybody. */
+    /** Whether the next load on this thread can see exactly what is committed now. Sends no query. */
     boolean showsNewest();
 
     /**
-     * Whether others may be shown what this thread has just loaded. In doubt not.
+     * Whether the value that this thread has just loaded may be cached. False in doubt.
      *
      * @param older whether it had its connection before the load
      */
     boolean mayShow(boolean older);
 
-    /** Whether it can say which server answers. A cache that is soon-equal also works beside those that cannot. */
+    /** Whether the database can say which server answers. A cache that is soon-equal also works beside those that cannot. */
     boolean canBeAsked();
 
     /** Whether a load on another thread may go to another server, such as a replica. */

@@ -5,12 +5,12 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * What a user has seen of one deployment.
+ * One part of a token: what a user has seen of one deployment.
  *
  * @param servers as {@link SessionServers#id()} names them
- * @param positions by the labels of the shards; empty if they could not be told, so that only a primary may answer
+ * @param positions by the labels of the shards; empty if they are unknown, so that only a primary may answer
  */
-record SeenPart(String servers, Map<String, Position> positions) {
+record TokenPart(String servers, Map<String, Position> positions) {
 
     /** The servers of a token that names none, as {@code Session.token()} gives it. */
     static final String UNNAMED = "";
@@ -21,12 +21,12 @@ record SeenPart(String servers, Map<String, Position> positions) {
     /** How the labels of a cluster's shards begin. */
     static final String SLOTS = "slots-";
 
-    static SeenPart untold(String servers) {
-        return new SeenPart(servers, Map.of());
+    static TokenPart untold(String servers) {
+        return new TokenPart(servers, Map.of());
     }
 
     /** Labels aside, which a token keeps only for clusters. */
-    boolean saysTheSameAs(SeenPart other) {
+    boolean saysTheSameAs(TokenPart other) {
         return servers.equals(other.servers)
                 && Set.copyOf(positions.values()).equals(Set.copyOf(other.positions.values()));
     }

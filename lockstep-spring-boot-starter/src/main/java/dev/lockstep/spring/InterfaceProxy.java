@@ -6,22 +6,22 @@ import java.lang.reflect.Proxy;
 import org.jspecify.annotations.Nullable;
 
 /**
- * An object that stands in for another one of the same interface, of which releases of Spring Data and Lettuce have different
- * methods. {@link NativeHints} has to name the interface.
+ * A dynamic proxy for an interface whose methods differ between releases of Spring Data and Lettuce. {@link NativeHints} must
+ * list the interface.
  */
-interface StandIn {
+interface InterfaceProxy {
 
     @Nullable
     Object call(Method method, @Nullable Object @Nullable [] arguments) throws Throwable;
 
-    static <T> T of(Class<T> type, StandIn calls) {
+    static <T> T of(Class<T> type, InterfaceProxy calls) {
         return type.cast(Proxy.newProxyInstance(
-                StandIn.class.getClassLoader(),
+                InterfaceProxy.class.getClassLoader(),
                 new Class<?>[] {type},
                 (proxy, method, arguments) -> calls.call(method, arguments)));
     }
 
-    /** Calls the method of the other one, whose exceptions are thrown as they are. */
+    /** Calls the method on the target, and throws its exceptions unwrapped. */
     static Object pass(Object to, Method method, @Nullable Object @Nullable [] arguments) throws Throwable {
         try {
             return method.invoke(to, arguments);

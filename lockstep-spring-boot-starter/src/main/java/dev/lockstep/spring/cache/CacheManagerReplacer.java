@@ -18,12 +18,12 @@ import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.data.redis.cache.RedisCacheManager;
 
 /**
- * Puts {@link LockstepCaches} in the place of the caches that Spring Boot sets up in Redis, with all that was set for them by
- * properties and beans. What an application sets up by itself stays.
+ * Replaces Spring Boot's Redis cache manager with {@link LockstepCaches}, and keeps all settings from properties and beans. A
+ * cache manager that the application creates itself stays.
  */
-final class CacheExchange implements BeanPostProcessor, BeanFactoryPostProcessor, AutoCloseable {
+final class CacheManagerReplacer implements BeanPostProcessor, BeanFactoryPostProcessor, AutoCloseable {
 
-    private static final Logger log = LoggerFactory.getLogger(CacheExchange.class);
+    private static final Logger log = LoggerFactory.getLogger(CacheManagerReplacer.class);
 
     private final ConfigurableListableBeanFactory beans;
     private final ObjectProvider<LockstepProperties> client;
@@ -33,7 +33,7 @@ final class CacheExchange implements BeanPostProcessor, BeanFactoryPostProcessor
             "a post-processor needed or replaced the CacheManager before Lockstep saw it. Let it take an"
                     + " ObjectProvider<CacheManager>";
 
-    CacheExchange(
+    CacheManagerReplacer(
             ConfigurableListableBeanFactory beans,
             ObjectProvider<LockstepProperties> client,
             ObjectProvider<LockstepCacheProperties> properties) {
@@ -42,7 +42,7 @@ final class CacheExchange implements BeanPostProcessor, BeanFactoryPostProcessor
         this.properties = properties;
     }
 
-    /** Spring would add it only after it has made other post-processors, and these may need the caches. */
+    /** Spring would add this post-processor only after it has made other post-processors, and these may need the caches. */
     @Override
     public void postProcessBeanFactory(ConfigurableListableBeanFactory factory) {
         // Another object: Spring would count this one twice, and warn of each bean that a processor has missed it.
@@ -52,17 +52,17 @@ final class CacheExchange implements BeanPostProcessor, BeanFactoryPostProcessor
                 if (factory.isConfigurationFrozen()) {
                     return bean;
                 }
-                return CacheExchange.this.postProcessBeforeInitialization(bean, name);
+                return CacheManagerReplacer.this.postProcessBeforeInitialization(bean, name);
             }
         });
     }
 
-    /** Why Spring Boot's caches in Redis were not exchanged, if they were not. */
+    /** Why Spring Boot's caches in Redis were not replaced, if they were not. */
     String obstacle() {
         return obstacle;
     }
 
-    /** All that were made: one, if any. */
+    /** The replacements; there is one at most. */
     List<LockstepCaches> made() {
         return made;
     }
@@ -97,7 +97,7 @@ final class CacheExchange implements BeanPostProcessor, BeanFactoryPostProcessor
     }
 
     private LockstepCaches over(RedisCacheManager springs, LockstepCacheProperties own) {
-        WriterParts parts = WriterParts.of(SpringsOwn.writer(springs));
+        WriterParts parts = WriterParts.of(CacheManagerParts.writer(springs));
         if (!(parts.factory() instanceof LockstepConnectionFactory factory)) {
             throw new IllegalStateException("they are not over Lockstep, but a "
                     + parts.factory().getClass().getSimpleName()
@@ -105,7 +105,8 @@ final class CacheExchange implements BeanPostProcessor, BeanFactoryPostProcessor
         }
         Duration patience = own.caching().onFailure() == OnFailure.FAIL ? null : patience(own);
         Outages outages = new Outages(factory, patience);
-        Loads loads = new Loads(new Claims(within(patience, factory.lockstep().primary()), UUID.randomUUID()));
+        SharedLoads loads = new SharedLoads(
+                new LoadClaims(within(patience, factory.lockstep().primary()), UUID.randomUUID()));
         return new LockstepCaches(
                 springs,
                 new LockstepCache.Common(factory, parts.writer(), parts.statistics(), parts.clearing(), outages, loads),

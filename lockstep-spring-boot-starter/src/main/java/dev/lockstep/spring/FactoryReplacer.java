@@ -16,20 +16,17 @@ import org.springframework.core.env.Environment;
 import org.springframework.data.redis.connection.RedisConnectionFactory;
 import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
 
-/**
- * Puts a {@link LockstepConnectionFactory} in the place of each {@link LettuceConnectionFactory}, whoever made it, before it
- * is started.
- */
-final class FactoryExchange
+/** Replaces each {@link LettuceConnectionFactory} bean with a {@link LockstepConnectionFactory} before it starts. */
+final class FactoryReplacer
         implements BeanFactoryPostProcessor, DestructionAwareBeanPostProcessor, SmartInitializingSingleton {
 
-    private static final Logger log = LoggerFactory.getLogger(FactoryExchange.class);
+    private static final Logger log = LoggerFactory.getLogger(FactoryReplacer.class);
 
     private final ConfigurableListableBeanFactory beans;
     private final Environment environment;
     private final IdentityHashMap<Object, LockstepConnectionFactory> exchanged = new IdentityHashMap<>();
 
-    FactoryExchange(ConfigurableListableBeanFactory beans, Environment environment) {
+    FactoryReplacer(ConfigurableListableBeanFactory beans, Environment environment) {
         this.beans = beans;
         this.environment = environment;
     }
@@ -40,7 +37,7 @@ final class FactoryExchange
         beans.addBeanPostProcessor(new Early());
     }
 
-    /** Names the factories that no processor gets to see before they start. */
+    /** Warns of the factories that no post-processor sees before they start. */
     @Override
     public void afterSingletonsInstantiated() {
         for (String name : beans.getBeanNamesForType(RedisConnectionFactory.class, false, false)) {
@@ -78,9 +75,9 @@ final class FactoryExchange
     private LockstepConnectionFactory over(LettuceConnectionFactory plain) {
         LockstepProperties own = beans.getBean(LockstepProperties.class);
         ObjectProvider<LockstepCustomizer> customizers = beans.getBeanProvider(LockstepCustomizer.class);
-        Unused.tell(environment, plain.getClientConfiguration(), own);
+        IgnoredSettings.tell(environment, plain.getClientConfiguration(), own);
         Views views = Views.of(own, plain.getClientConfiguration().getReadFrom());
-        Deployment.Builder where = Servers.of(plain, own).toBuilder();
+        Deployment.Builder where = FactoryDeployment.of(plain, own).toBuilder();
         customizers.orderedStream().forEach(customizer -> customizer.customize(where));
         Deployment deployment = where.build();
         Lockstep.Builder builder = Lockstep.builder(deployment)
@@ -97,7 +94,7 @@ final class FactoryExchange
         return new LockstepConnectionFactory(builder.connectLater(), deployment, views, events, plain);
     }
 
-    /** Spring knows only the bean that was there first, and closes that. */
+    /** Spring closes only the original bean, so this closes its replacement. */
     @Override
     public void postProcessBeforeDestruction(Object bean, String name) {
         LockstepConnectionFactory made;
@@ -132,17 +129,17 @@ final class FactoryExchange
         public Object postProcessBeforeInitialization(Object bean, String name) {
             return beans.isConfigurationFrozen()
                     ? bean
-                    : FactoryExchange.this.postProcessBeforeInitialization(bean, name);
+                    : FactoryReplacer.this.postProcessBeforeInitialization(bean, name);
         }
 
         @Override
         public void postProcessBeforeDestruction(Object bean, String name) {
-            FactoryExchange.this.postProcessBeforeDestruction(bean, name);
+            FactoryReplacer.this.postProcessBeforeDestruction(bean, name);
         }
 
         @Override
         public boolean requiresDestruction(Object bean) {
-            return FactoryExchange.this.requiresDestruction(bean);
+            return FactoryReplacer.this.requiresDestruction(bean);
         }
     }
 }

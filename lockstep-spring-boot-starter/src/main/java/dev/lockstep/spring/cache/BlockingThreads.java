@@ -4,15 +4,15 @@ import io.netty.util.concurrent.FastThreadLocalThread;
 import java.util.concurrent.Executor;
 import reactor.core.scheduler.Schedulers;
 
-/** Which threads may wait for a server. */
-final class MayWait {
+/** Knows which threads may block while they wait for a server. */
+final class BlockingThreads {
 
-    /** Does things soon, on threads that may. */
+    /** Runs tasks on threads that may block. */
     static final Executor LATER = task -> Schedulers.boundedElastic().schedule(task);
 
-    private MayWait() {}
+    private BlockingThreads() {}
 
-    /** Whether this one may: not one that serves connections, those of Redis perhaps among them. */
+    /** Whether the current thread may block. An event loop may not, since it may serve the connections to Redis. */
     static boolean here() {
         return !(Thread.currentThread() instanceof FastThreadLocalThread) && !Schedulers.isInNonBlockingThread();
     }

@@ -12,10 +12,10 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.data.redis.RedisSystemException;
 
 /**
- * Which connection each call of one {@link LockstepConnection} takes: the one that all share, one for calls that wait in the
- * server, one for a pipeline, or one of its own from WATCH or MULTI to EXEC.
+ * Chooses the connection for each call of one {@link LockstepConnection}: the one that all share, one for calls that wait in
+ * the server, one for a pipeline, or one of its own from WATCH or MULTI to EXEC.
  */
-final class Switchboard {
+final class ConnectionSelector {
     /* Spring Data decides between two connections by itself, a shared and a dedicated one, and takes the shared one for reads
      * after WATCH. There a replica might answer with a value from before the WATCH, and EXEC would overwrite a later one. */
 
@@ -31,7 +31,7 @@ final class Switchboard {
     private @Nullable StatefulRedisConnection<byte[], byte[]> pipeline;
 
     /** @param mustShare the factory's shareNativeConnection, with which Spring Data refuses SELECT */
-    Switchboard(Connections connections, boolean mustShare) {
+    ConnectionSelector(Connections connections, boolean mustShare) {
         this.mustShare = mustShare;
         this.connections = connections;
     }
@@ -113,7 +113,7 @@ final class Switchboard {
         try {
             awaitEarlierCalls(own.connection(), null); // or the rest of the pipeline would overtake them
         } catch (RedisException lost) {
-            closeOwn(); // each call tells what became of it when the pipeline is closed
+            closeOwn(); // each call reports its outcome when the pipeline is closed
         }
     }
 
@@ -125,7 +125,7 @@ final class Switchboard {
         return transaction;
     }
 
-    /** Also from another thread, to stop a call that waits in the server. */
+    /** Another thread may call this, to stop a call that waits in the server. */
     synchronized void close() {
         if (!closed && waiting != null) {
             waiting.close();
@@ -145,7 +145,7 @@ final class Switchboard {
     @SuppressWarnings("unchecked")
     private StatefulRedisConnection<byte[], byte[]> facing(boolean mayWait) {
         return (StatefulRedisConnection<byte[], byte[]>) Proxy.newProxyInstance(
-                Switchboard.class.getClassLoader(),
+                ConnectionSelector.class.getClassLoader(),
                 new Class<?>[] {StatefulRedisConnection.class},
                 (proxy, method, arguments) -> call(proxy, method, arguments, mayWait));
     }
@@ -171,7 +171,7 @@ final class Switchboard {
                 return System.identityHashCode(proxy);
             }
             default -> {
-                return StandIn.pass(chosen(mayWait), method, arguments);
+                return InterfaceProxy.pass(chosen(mayWait), method, arguments);
             }
         }
     }

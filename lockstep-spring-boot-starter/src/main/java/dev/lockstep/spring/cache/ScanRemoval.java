@@ -13,8 +13,8 @@ import java.util.List;
 import java.util.function.IntConsumer;
 import org.springframework.data.redis.connection.RedisConnection;
 
-/** Removes the entries of a cache in short steps, so that Redis serves others in between. For one thread at a time. */
-final class Sweep {
+/** Removes the entries of a cache by SCAN and UNLINK, so that Redis serves others in between. For one thread at a time. */
+final class ScanRemoval {
 
     private static final int KEYS_OF_A_STEP = 1000;
 
@@ -32,7 +32,7 @@ final class Sweep {
      * @param star the name in Redis of the cache's key {@code *}
      * @param removed learns how many entries each step has removed
      */
-    Sweep(LockstepConnectionFactory factory, byte[] star, IntConsumer removed) {
+    ScanRemoval(LockstepConnectionFactory factory, byte[] star, IntConsumer removed) {
         this.factory = factory;
         this.matching = new ScanArgs().match(pattern(star)).limit(KEYS_OF_A_STEP);
         this.removed = removed;

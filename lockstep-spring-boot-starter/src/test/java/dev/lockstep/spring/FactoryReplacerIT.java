@@ -37,7 +37,7 @@ import reactor.core.publisher.Flux;
 @Isolated("it reads the log")
 @Execution(ExecutionMode.SAME_THREAD)
 @ExtendWith(OutputCaptureExtension.class)
-class FactoryExchangeIT {
+class FactoryReplacerIT {
 
     @AutoClose
     private static final LocalDeployment REDIS = LocalRedis.standalone().start();

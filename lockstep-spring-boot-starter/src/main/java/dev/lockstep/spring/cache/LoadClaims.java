@@ -12,13 +12,14 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which process loads a key: whoever has put his name beside it in Redis.
+ * Decides which process loads a key: the one that has set its name in a second Redis key beside it.
  *
- * <p>He renews his name for as long as he loads, up to a minute. If he dies, it expires, and another one loads.
+ * <p>That process renews the claim while it loads, for up to a minute. If it dies, the claim expires and another
+ * process loads.
  */
-final class Claims {
-    /* A name that was lost costs one more load and nothing else. So it is removed and renewed by simple commands, though another
-     * one may come between them, and the user of the servers needs no right to run scripts. */
+final class LoadClaims {
+    /* A lost claim costs only one more load. So plain commands renew and remove it, though another process may come between
+     * them, and the Redis user needs no permission for scripts. */
 
     private static final byte[] SUFFIX = "~load".getBytes(StandardCharsets.UTF_8);
     private static final long LIFE_MILLIS = 3000;
@@ -32,12 +33,12 @@ final class Claims {
     private final AtomicLong claims = new AtomicLong();
 
     /** @param view of the primary: a replica may not have what another process has just written */
-    Claims(View<?, ?> view, UUID process) {
+    LoadClaims(View<?, ?> view, UUID process) {
         this.redis = view.bytes().async();
         this.process = process.toString();
     }
 
-    /** What has come of a claim: the value, which another one has brought meanwhile, or the right to load it. */
+    /** The outcome of a claim: the value that another process has loaded meanwhile, or the right to load it. */
     final class Claim {
 
         private final byte[] key;
@@ -59,7 +60,7 @@ final class Claims {
             return found;
         }
 
-        /** If Redis does not answer there is nobody to agree with. */
+        /** If Redis does not answer, the caller loads without a claim. */
         private void attempt(long pauseMillis) {
             redis.set(place, name, SetArgs.Builder.nx().px(LIFE_MILLIS)).whenComplete((done, failure) -> {
                 if (failure != null) {

@@ -9,50 +9,51 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A call of a method whose results are cached. Spring asks a cache for a value, calls the method, and puts what it has returned; but
- * a cache is not told which of its calls belong together, nor whether a value that is put was loaded or changed. This tells it.
+ * it does not tell the cache which calls belong together, nor whether a value that is put was loaded or changed. This class records
+ * that.
  *
  * <p>Belongs to the thread that calls, and to the one on which an asynchronous result comes.
  */
-final class Call {
+final class CachedCall {
 
-    private static final ThreadLocal<@Nullable Call> CURRENT = new ThreadLocal<>();
+    private static final ThreadLocal<@Nullable CachedCall> CURRENT = new ThreadLocal<>();
 
-    private final @Nullable Call outer;
+    private final @Nullable CachedCall outer;
     private final Thread thread = Thread.currentThread();
     private final boolean onlyReads;
     private final boolean apart;
-    private final List<Load> loads = new ArrayList<>(1);
+    private final List<PendingLoad> loads = new ArrayList<>(1);
     private boolean running;
     private boolean committed;
     private boolean rolledBack;
     private volatile boolean elsewhere;
     private int users = 1;
 
-    private Call(@Nullable Call outer, boolean onlyReads, boolean apart) {
+    private CachedCall(@Nullable CachedCall outer, boolean onlyReads, boolean apart) {
         this.outer = outer;
         this.onlyReads = onlyReads;
         this.apart = apart;
     }
 
     /**
-     * Begins one of a method with annotations.
+     * Begins the call of an annotated method.
      *
      * @param onlyReads whether what is put is what was loaded
      * @param apart whether the method has a transaction of its own within the current one
      */
-    static Call begin(boolean onlyReads, boolean apart) {
-        Call call = new Call(CURRENT.get(), onlyReads, apart);
+    static CachedCall begin(boolean onlyReads, boolean apart) {
+        CachedCall call = new CachedCall(CURRENT.get(), onlyReads, apart);
         CURRENT.set(call);
         return call;
     }
 
-    /** Begins one in which a cache itself calls what loads. */
-    static Call beginLoading() {
-        Call around = current();
+    /** Begins a call in which the cache itself runs the loader. */
+    static CachedCall beginLoading() {
+        CachedCall around = current();
         return begin(true, around != null && around.apart);
     }
 
-    /** The thread has come back from it. */
+    /** Ends the call on the calling thread. */
     void end() {
         CURRENT.set(outer);
         if (outer == null) {
@@ -61,15 +62,15 @@ final class Call {
         release();
     }
 
-    /** The call for which caches are asked now; null if the application does so by itself. */
-    static @Nullable Call current() {
-        Call call = CURRENT.get();
+    /** The call for which caches are asked now; null if the application uses a cache directly. */
+    static @Nullable CachedCall current() {
+        CachedCall call = CURRENT.get();
         return call == null || call.running ? null : call;
     }
 
-    /** The method itself begins, or has ended. */
+    /** Records that the method's own code begins or has ended. */
     static void running(boolean now) {
-        Call call = CURRENT.get();
+        CachedCall call = CURRENT.get();
         if (call != null) {
             call.running = now;
         }
@@ -83,9 +84,9 @@ final class Call {
         return apart;
     }
 
-    /** Whether this thread is loading this already, and would wait for itself. */
+    /** Whether this thread is loading this key already, and would wait for itself. */
     static boolean isLoading(DatabaseCache cache, String key) {
-        for (Call call = CURRENT.get(); call != null; call = call.outer) {
+        for (CachedCall call = CURRENT.get(); call != null; call = call.outer) {
             if (call.find(cache, key, false) != null) {
                 return true;
             }
@@ -93,10 +94,12 @@ final class Call {
         return false;
     }
 
-    /** Everything that this thread is loading. */
-    static void eachLoad(Consumer<Load> news) {
-        for (Call call = CURRENT.get(); call != null && call.thread == Thread.currentThread(); call = call.outer) {
-            List<Load> all;
+    /** Visits every load of this thread. */
+    static void eachLoad(Consumer<PendingLoad> news) {
+        for (CachedCall call = CURRENT.get();
+                call != null && call.thread == Thread.currentThread();
+                call = call.outer) {
+            List<PendingLoad> all;
             synchronized (call) {
                 all = List.copyOf(call.loads);
             }
@@ -104,34 +107,34 @@ final class Call {
         }
     }
 
-    /** A transaction of this thread is about to end. */
+    /** Records that a transaction of this thread is about to end. */
     static void transactionEnds(boolean commits) {
-        for (Call call = CURRENT.get(); call != null; call = call.outer) {
+        for (CachedCall call = CURRENT.get(); call != null; call = call.outer) {
             call.committed |= commits;
             call.rolledBack |= !commits;
         }
-        eachLoad(commits ? Load::sawCommit : Load::sawRollback);
+        eachLoad(commits ? PendingLoad::sawCommit : PendingLoad::sawRollback);
     }
 
     /** Whether transactions have ended within the current call, and none of them by a commit. */
     static boolean sawOnlyRollbacks() {
-        Call call = CURRENT.get();
+        CachedCall call = CURRENT.get();
         return call != null && call.rolledBack && !call.committed;
     }
 
-    synchronized void add(Load load) {
+    synchronized void add(PendingLoad load) {
         loads.add(load);
     }
 
     /** The load of this key, which ends now; null if there is none. */
     @Nullable
-    Load take(DatabaseCache cache, String key) {
+    PendingLoad take(DatabaseCache cache, String key) {
         return find(cache, key, true);
     }
 
-    private synchronized @Nullable Load find(DatabaseCache cache, String key, boolean take) {
-        for (Iterator<Load> all = loads.iterator(); all.hasNext(); ) {
-            Load load = all.next();
+    private synchronized @Nullable PendingLoad find(DatabaseCache cache, String key, boolean take) {
+        for (Iterator<PendingLoad> all = loads.iterator(); all.hasNext(); ) {
+            PendingLoad load = all.next();
             if (load.cache == cache && load.key.equals(key)) {
                 if (take) {
                     all.remove();
@@ -147,16 +150,16 @@ final class Call {
         return elsewhere;
     }
 
-    /** The same result, for who puts it into a cache when it comes: that belongs to this call, too. */
+    /** Wraps an asynchronous result, so that the code that later puts it into a cache runs within this call. */
     static @Nullable Object following(@Nullable Object result) {
-        Call call = CURRENT.get();
+        CachedCall call = CURRENT.get();
         if (call == null || !(result instanceof CompletableFuture<?> future) || !call.retain()) {
             return result;
         }
         call.elsewhere = true;
         CompletableFuture<Object> followed = new CompletableFuture<>();
         future.whenComplete((value, failure) -> {
-            Call before = CURRENT.get();
+            CachedCall before = CURRENT.get();
             CURRENT.set(call);
             try {
                 if (failure == null) {
@@ -181,9 +184,9 @@ final class Call {
         return true;
     }
 
-    /** What was not kept when the last one has gone will not be. */
+    /** When the last thread leaves the call, gives up the loads that were not kept. */
     private void release() {
-        List<Load> left = List.of();
+        List<PendingLoad> left = List.of();
         synchronized (this) {
             users--;
             if (users == 0) {
@@ -191,6 +194,6 @@ final class Call {
                 loads.clear();
             }
         }
-        left.forEach(Load::giveUp);
+        left.forEach(PendingLoad::giveUp);
     }
 }

@@ -11,10 +11,10 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.http.HttpHeaders;
 import org.springframework.util.ReflectionUtils;
 
-/** A response that gives notice before its headers are sent, while some can still be added. */
-final class CommitNotice extends HttpServletResponseWrapper {
-    /* Headers go out with the first flush, when the buffer is full, or when as much was written as was announced. Notice may be
-     * given more often than that, and is cheap. */
+/** A response that runs a callback before its headers are sent, while headers can still be added. */
+final class NotifyingResponse extends HttpServletResponseWrapper {
+    /* Headers go out with the first flush, when the buffer is full, or when as much was written as was announced. The callback
+     * is cheap, and may run more often than that. */
 
     private static final int MOST_BYTES_OF_A_CHARACTER = 3;
 
@@ -24,14 +24,13 @@ final class CommitNotice extends HttpServletResponseWrapper {
     private @Nullable ServletOutputStream stream;
     private @Nullable PrintWriter writer;
 
-    CommitNotice(HttpServletResponse response, Runnable notice) {
+    NotifyingResponse(HttpServletResponse response, Runnable notice) {
         super(response);
         this.notice = notice;
     }
 
     private void beforeWriting(long bytes) {
-        // A filter further out, or an earlier dispatch, may have announced a length. Jetty does not buffer large
-        // pieces.
+        // An outer filter or an earlier dispatch may have set a length. Jetty does not buffer large writes.
         boolean mayCommit = written == 0 || bytes >= getBufferSize() / 4;
         written += bytes;
         if (mayCommit || written >= announced || written >= getBufferSize()) {

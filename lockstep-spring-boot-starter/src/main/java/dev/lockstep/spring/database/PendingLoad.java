@@ -10,12 +10,12 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
 /** A value that a method of the application is loading, with the right to keep it for others. Belongs to one thread at a time. */
-final class Load {
+final class PendingLoad {
 
     final DatabaseCache cache;
     final String key;
     private final Lookup<Object> lookup;
-    private final Source source;
+    private final ValueSource source;
     private final @Nullable Object connection;
     private final boolean older;
     private final boolean apart;
@@ -29,7 +29,7 @@ final class Load {
      *
      * @param apart whether that will happen in a transaction of its own, as the method's annotation says
      */
-    Load(DatabaseCache cache, String key, Lookup<Object> lookup, Source source, boolean apart) {
+    PendingLoad(DatabaseCache cache, String key, Lookup<Object> lookup, ValueSource source, boolean apart) {
         this.cache = cache;
         this.key = key;
         this.lookup = lookup;
@@ -39,20 +39,20 @@ final class Load {
         this.apart = apart;
     }
 
-    /** Whether it is known before the load that the value will not be kept. */
+    /** Whether it is certain before the load that the value will not be kept. */
     boolean isInVain() {
         return older && !apart && !source.mayShow(true);
     }
 
-    /** The method makes a statement. The connection of a transaction is asked before its commit, or when the method returns. */
-    void uses(Source of, Connection used) {
+    /** Records a statement's connection. That of a transaction is checked at its commit or the method's end. */
+    void uses(ValueSource of, Connection used) {
         boolean inTransaction = TransactionSynchronizationManager.isActualTransactionActive() && source.inUse() != null;
         if (of == source && !inTransaction) {
             unasked.add(used);
         }
     }
 
-    /** The last moment at which this connection can say which server has answered the method. */
+    /** Checks which server answered the method, just before this connection goes back to its pool. */
     void leaves(Connection used) {
         if (unasked.remove(used)) {
             asked = true;
@@ -65,7 +65,7 @@ final class Load {
         boolean own = apart && source.inUse() != connection;
         wasApart |= own;
         asked = true;
-        // One of another database, or of a replica of this one: nobody's locks reach that.
+        // The writers' locks do not cover a transaction in another database, or on a replica.
         doubtful |= (apart && !own) || !source.mayShow(older && !own);
     }
 
@@ -89,7 +89,7 @@ final class Load {
         return source.caches().mayKeepWhatWasReadByAnyConnection();
     }
 
-    /** The method has come to its end on another thread, whose transactions nobody has watched. */
+    /** The method has finished on another thread, whose transactions were not watched. */
     void loadedElsewhere(@Nullable Object value) {
         end(value, !doubtful && !source.hasOtherServers() && mayShowUnseen());
     }
@@ -102,7 +102,7 @@ final class Load {
         }
     }
 
-    /** There is no value to keep. */
+    /** Releases the claim without a value. */
     void giveUp() {
         lookup.close();
     }
