@@ -25,21 +25,21 @@ import org.jspecify.annotations.Nullable;
  * <pre>{@code
  * try (NearCache<String, String> near = NearCache.over(cache.session(), NearCacheSpec.entries(100_000))) {
  *     near.get("price"); // asks the primary
- *     near.get("price"); // asks nobody, until somebody writes the key
+ *     near.get("price"); // contacts no server, until a client writes the key
  * }
  * }</pre>
  *
- * <p>It shows what its view shows: with {@code session()} and {@code replica()} all that the session has written or read,
- * with {@code boundedStaleness(t)} every write acknowledged more than {@code t} ago. On top of that, a write of anybody is
- * seen as soon as its news arrives, a network's delay after its answer, and at the latest when the
- * {@linkplain NearCacheSpec#lease lease} ends. Over {@code Consistency.primary()} there is no near cache: news may come later
- * than answers. Writes are made through the view as ever.
+ * <p>It shows what its view shows: with {@code session()} and {@code replica()} all that the session has written or read, with
+ * {@code boundedStaleness(t)} every write acknowledged more than {@code t} ago. On top of that, a write of any client is seen as soon
+ * as its invalidation arrives, a network's delay after its reply, and at the latest when the {@linkplain NearCacheSpec#lease lease}
+ * ends. Over {@code Consistency.primary()} there is no near cache: invalidations may come later than replies. Writes go through the
+ * view as usual.
  *
  * <p>Hits return the same object again and again: values must not be changed. Arrays of bytes are copied. Keys need {@code
  * equals} and {@code hashCode}, or must be arrays of bytes. A key that the view's codec does not give back as it was is read, but not
  * kept.
  *
- * <p>Thread-safe: one serves all threads of its view. To be closed, before or after its {@code Lockstep}.
+ * <p>Thread-safe: one serves all threads of its view. Close it before or after its {@code Lockstep}.
  *
  * @param <K> key type
  * @param <V> value type
@@ -98,7 +98,7 @@ public final class NearCache<K, V> implements AutoCloseable {
         return read(key);
     }
 
-    /** The values of those of the keys that exist, in the order of the keys. What must be asked for is asked for together. */
+    /** The values of those of the keys that exist, in the order of the keys. The misses are sent together. */
     public Map<K, V> getAll(Iterable<? extends K> keys) {
         Map<K, CompletionStage<@Nullable V>> wanted = new LinkedHashMap<>();
         keys.forEach(key -> wanted.computeIfAbsent(key, this::getAsync));
@@ -113,8 +113,8 @@ public final class NearCache<K, V> implements AutoCloseable {
     }
 
     /**
-     * What {@link #get} would return now without asking anybody, and in which history of Redis it holds; null if it would have to
-     * ask. For who must not believe a server that has lost writes.
+     * What {@link #get} would return now without contacting a server, and in which history of Redis it holds; null if it would
+     * have to ask. For a caller that must not trust a server that has lost writes.
      */
     public @Nullable Tracked<V> kept(K key) {
         Tracked<V> known = reads.current(key);
@@ -141,7 +141,7 @@ public final class NearCache<K, V> implements AutoCloseable {
         return reads.read(key).thenApply(NearCache::own);
     }
 
-    /** The caller may change what he is given, if that can be changed. */
+    /** Copies an array, since the caller may change it. */
     @SuppressWarnings("unchecked")
     private static <V> @Nullable V own(@Nullable V value) {
         return value instanceof byte[] bytes ? (V) bytes.clone() : value;
@@ -165,10 +165,10 @@ public final class NearCache<K, V> implements AutoCloseable {
 
     /** Drops what is kept for all keys here. */
     public void invalidateAll() {
-        kept.invalidateAll(); // and the places of what is on its way
+        kept.invalidateAll(); // also the places reserved for running reads
     }
 
-    /** What happened since the start. */
+    /** The counters of this near cache since its start. */
     public NearCacheStats stats() {
         return new NearCacheStats(hits.sum(), misses.sum(), reads.changes(), reads.losses(), reads.lapses());
     }

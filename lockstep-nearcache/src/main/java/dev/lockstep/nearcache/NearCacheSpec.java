@@ -3,8 +3,7 @@ package dev.lockstep.nearcache;
 import java.time.Duration;
 
 /**
- * How much a near cache keeps, and for how long without news. Immutable; every method that changes something returns another
- * one.
+ * How much a near cache keeps, and for how long without a reply from the primary. Immutable; each setter returns a new spec.
  *
  * <pre>{@code
  * NearCacheSpec.entries(100_000).maxAge(Duration.ofMinutes(1))
@@ -44,9 +43,9 @@ public final class NearCacheSpec {
     }
 
     /**
-     * How old a primary's last sign of life may be for its values to be returned: how long a write of another client may stay
-     * unseen at most, if the primary freezes or the network fails. The primary is asked twice in that time. From 20 ms to a
-     * minute; 500 ms if not set. Over a view of bounded staleness it is never longer than the bound.
+     * How old a primary's last reply may be for its values to be returned: how long a write of another client may stay unseen
+     * at most, if the primary freezes or the network fails. The primary is asked twice in that time. From 20 ms to a minute;
+     * 500 ms if not set. Over a view of bounded staleness it is never longer than the bound.
      */
     public NearCacheSpec lease(Duration time) {
         return new NearCacheSpec(entries, maxAge, within("lease", time, SHORTEST_LEASE, LONGEST_LEASE));

@@ -420,7 +420,7 @@ class NearCacheIT {
             near.get(key)[0] = '!';
             assertThat(near.get("key".getBytes(StandardCharsets.UTF_8)))
                     .isEqualTo("value".getBytes(StandardCharsets.UTF_8));
-            key[0] = '!'; // the caller's array is his
+            key[0] = '!'; // the array belongs to the caller
             assertThat(near.get("key".getBytes(StandardCharsets.UTF_8))).isNotNull();
             elsewhere.primary().sync().set("key", "other");
             await().atMost(Duration.ofSeconds(10))

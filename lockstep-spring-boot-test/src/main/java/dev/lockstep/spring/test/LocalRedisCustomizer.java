@@ -17,7 +17,7 @@ import org.springframework.test.context.ContextCustomizerFactory;
 import org.springframework.test.context.MergedContextConfiguration;
 import org.springframework.test.context.TestContextAnnotationUtils;
 
-/** Starts the servers of a {@link WithLocalRedis} before the application's context. Contexts with equal ones are shared. */
+/** Starts the servers of a {@link WithLocalRedis} before the application's context. Equal customizers share a context. */
 record LocalRedisCustomizer(Kind kind) implements ContextCustomizer {
 
     private static final String BEAN = "localRedis";
@@ -31,7 +31,7 @@ record LocalRedisCustomizer(Kind kind) implements ContextCustomizer {
         };
         DefaultListableBeanFactory beans = (DefaultListableBeanFactory) context.getBeanFactory();
         beans.registerSingleton(BEAN, servers);
-        beans.registerDisposableBean(BEAN, servers::close); // first to come, last to go
+        beans.registerDisposableBean(BEAN, servers::close); // registered first, so closed last
         context.getEnvironment().getPropertySources().addFirst(new MapPropertySource(BEAN, properties(servers)));
     }
 
