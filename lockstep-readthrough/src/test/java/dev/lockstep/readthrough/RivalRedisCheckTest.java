@@ -1,0 +1,46 @@
+package dev.lockstep.readthrough;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.lockstep.readthrough.GateDecision.SeenShard;
+import dev.lockstep.topology.SlotRange;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+
+class RivalRedisCheckTest {
+
+    private static final List<SeenShard> OURS = List.of(new SeenShard(SlotRange.ALL, "A", null));
+
+    private static GateState gate(String history) {
+        return GateState.NEW.named(SlotRange.ALL, history, "n" + history);
+    }
+
+    @Test
+    void whoHasToNameTheSameRedisAgainAndAgainHasARival() {
+        RivalRedisCheck contest = new RivalRedisCheck();
+        assertThat(contest.isOneTooMany(gate("B"), gate("A"), OURS))
+                .as("a failover")
+                .isFalse();
+        assertThat(contest.isOneTooMany(GateState.NEW, gate("A"), OURS))
+                .as("closed meanwhile")
+                .isFalse();
+        assertThat(contest.isOneTooMany(gate("B"), gate("A"), OURS))
+                .as("somebody was late")
+                .isFalse();
+        assertThat(contest.isOneTooMany(gate("B"), gate("A"), OURS)).isTrue();
+        assertThat(contest.isOneTooMany(gate("B"), gate("A"), OURS))
+                .as("told once")
+                .isFalse();
+    }
+
+    @Test
+    void slotsThatComeBackFromAnotherShardAreNoContest() {
+        RivalRedisCheck contest = new RivalRedisCheck();
+        List<SeenShard> both = List.of(
+                new SeenShard(new SlotRange(0, 99), "A", null), new SeenShard(new SlotRange(100, 16383), "B", null));
+        for (int round = 0; round < 9; round++) {
+            assertThat(contest.isOneTooMany(gate("B"), gate("A"), both)).isFalse();
+            assertThat(contest.isOneTooMany(gate("A"), gate("B"), both)).isFalse();
+        }
+    }
+}

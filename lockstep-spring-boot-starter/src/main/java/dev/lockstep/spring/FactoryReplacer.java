@@ -1,0 +1,145 @@
+package dev.lockstep.spring;
+
+import dev.lockstep.client.Lockstep;
+import dev.lockstep.client.LockstepListener;
+import dev.lockstep.topology.Deployment;
+import java.util.IdentityHashMap;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.beans.factory.ObjectProvider;
+import org.springframework.beans.factory.SmartInitializingSingleton;
+import org.springframework.beans.factory.config.BeanFactoryPostProcessor;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.beans.factory.config.DestructionAwareBeanPostProcessor;
+import org.springframework.beans.factory.config.InstantiationAwareBeanPostProcessor;
+import org.springframework.core.env.Environment;
+import org.springframework.data.redis.connection.RedisConnectionFactory;
+import org.springframework.data.redis.connection.lettuce.LettuceConnectionFactory;
+
+/** Replaces each {@link LettuceConnectionFactory} bean with a {@link LockstepConnectionFactory} before it starts. */
+final class FactoryReplacer
+        implements BeanFactoryPostProcessor, DestructionAwareBeanPostProcessor, SmartInitializingSingleton {
+
+    private static final Logger log = LoggerFactory.getLogger(FactoryReplacer.class);
+
+    private final ConfigurableListableBeanFactory beans;
+    private final Environment environment;
+    private final IdentityHashMap<Object, LockstepConnectionFactory> exchanged = new IdentityHashMap<>();
+
+    FactoryReplacer(ConfigurableListableBeanFactory beans, Environment environment) {
+        this.beans = beans;
+        this.environment = environment;
+    }
+
+    /** Spring would add this only after it has made the other processors, and the factories that they need. */
+    @Override
+    public void postProcessBeanFactory(ConfigurableListableBeanFactory same) {
+        beans.addBeanPostProcessor(new Early());
+    }
+
+    /** Warns of the factories that no post-processor sees before they start. */
+    @Override
+    public void afterSingletonsInstantiated() {
+        for (String name : beans.getBeanNamesForType(RedisConnectionFactory.class, false, false)) {
+            if (beans.containsSingleton(name) && beans.getBean(name).getClass() == LettuceConnectionFactory.class) {
+                log.warn(
+                        "{} does not use Lockstep, and has none of its promises: it was registered as a"
+                                + " finished object, or made by a FactoryBean or for a BeanFactoryPostProcessor."
+                                + " Return it from a @Bean method, and let such a processor ask for it later, by"
+                                + " an ObjectProvider",
+                        name);
+            }
+        }
+    }
+
+    @Override
+    public Object postProcessBeforeInitialization(Object bean, String name) {
+        if (!(bean instanceof RedisConnectionFactory) || bean instanceof LockstepConnectionFactory) {
+            return bean;
+        }
+        if (bean.getClass() != LettuceConnectionFactory.class) {
+            log.warn(
+                    "{} is a {}, which Lockstep does not replace: what uses it has none of Lockstep's promises. Lockstep is"
+                            + " built on Lettuce; remove spring.data.redis.client-type and the bean, or set lockstep.enabled=false",
+                    name,
+                    bean.getClass().getSimpleName());
+            return bean;
+        }
+        LockstepConnectionFactory made = over((LettuceConnectionFactory) bean);
+        synchronized (exchanged) {
+            exchanged.put(bean, made);
+        }
+        return made;
+    }
+
+    private LockstepConnectionFactory over(LettuceConnectionFactory plain) {
+        LockstepProperties own = beans.getBean(LockstepProperties.class);
+        ObjectProvider<LockstepCustomizer> customizers = beans.getBeanProvider(LockstepCustomizer.class);
+        IgnoredSettings.tell(environment, plain.getClientConfiguration(), own);
+        Views views = Views.of(own, plain.getClientConfiguration().getReadFrom());
+        Deployment.Builder where = FactoryDeployment.of(plain, own).toBuilder();
+        customizers.orderedStream().forEach(customizer -> customizer.customize(where));
+        Deployment deployment = where.build();
+        Lockstep.Builder builder = Lockstep.builder(deployment)
+                .onRollback(own.onRollback())
+                .heldCalls(own.held().calls())
+                .heldBytes(own.held().size().toBytes());
+        plain.getClientConfiguration().getClientResources().ifPresent(builder::clientResources);
+        beans.getBean(KeyTimeoutProperties.class).keyTimeout().forEach(builder::keyTimeout);
+        KeyEventSetting events = new KeyEventSetting();
+        builder.listener(events);
+        beans.getBeanProvider(LockstepListener.class).orderedStream().forEach(builder::listener);
+        customizers.orderedStream().forEach(customizer -> customizer.customize(builder));
+        // An application starts whether or not its servers do.
+        return new LockstepConnectionFactory(builder.connectLater(), deployment, views, events, plain);
+    }
+
+    /** Spring closes only the original bean, so this closes its replacement. */
+    @Override
+    public void postProcessBeforeDestruction(Object bean, String name) {
+        LockstepConnectionFactory made;
+        synchronized (exchanged) {
+            made = exchanged.remove(bean);
+        }
+        if (made != null) {
+            made.destroy();
+        }
+    }
+
+    @Override
+    public boolean requiresDestruction(Object bean) {
+        synchronized (exchanged) {
+            return exchanged.containsKey(bean);
+        }
+    }
+
+    /** Stands in until Spring has added all processors. Spring would count the same object twice, and warn of every bean. */
+    private final class Early implements InstantiationAwareBeanPostProcessor, DestructionAwareBeanPostProcessor {
+
+        /** Moves behind the processors that were added since, which may change the factory's settings. */
+        @Override
+        public boolean postProcessAfterInstantiation(Object bean, String name) {
+            if (bean instanceof LettuceConnectionFactory && !beans.isConfigurationFrozen()) {
+                beans.addBeanPostProcessor(this);
+            }
+            return true;
+        }
+
+        @Override
+        public Object postProcessBeforeInitialization(Object bean, String name) {
+            return beans.isConfigurationFrozen()
+                    ? bean
+                    : FactoryReplacer.this.postProcessBeforeInitialization(bean, name);
+        }
+
+        @Override
+        public void postProcessBeforeDestruction(Object bean, String name) {
+            FactoryReplacer.this.postProcessBeforeDestruction(bean, name);
+        }
+
+        @Override
+        public boolean requiresDestruction(Object bean) {
+            return FactoryReplacer.this.requiresDestruction(bean);
+        }
+    }
+}

@@ -1,0 +1,109 @@
+package dev.lockstep.spring.database;
+
+import dev.lockstep.readthrough.Lookup;
+import java.sql.Connection;
+import java.util.Collections;
+import java.util.IdentityHashMap;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import org.springframework.transaction.support.TransactionSynchronizationManager;
+
+/** A value that a method of the application is loading, with the right to keep it for others. Belongs to one thread at a time. */
+final class PendingLoad {
+
+    final DatabaseCache cache;
+    final String key;
+    private final Lookup<Object> lookup;
+    private final ValueSource source;
+    private final @Nullable Object connection;
+    private final boolean older;
+    private final boolean apart;
+    private final Set<Connection> unasked = Collections.newSetFromMap(new IdentityHashMap<>(2));
+    private boolean asked;
+    private boolean wasApart;
+    private boolean doubtful;
+
+    /**
+     * Begins when the key was looked up, and before anything is loaded.
+     *
+     * @param apart whether that will happen in a transaction of its own, as the method's annotation says
+     */
+    PendingLoad(DatabaseCache cache, String key, Lookup<Object> lookup, ValueSource source, boolean apart) {
+        this.cache = cache;
+        this.key = key;
+        this.lookup = lookup;
+        this.source = source;
+        connection = source.inUse();
+        older = connection != null;
+        this.apart = apart;
+    }
+
+    /** Whether it is certain before the load that the value will not be kept. */
+    boolean isInVain() {
+        return older && !apart && !source.mayShow(true);
+    }
+
+    /** Records a statement's connection. That of a transaction is checked at its commit or the method's end. */
+    void uses(ValueSource of, Connection used) {
+        boolean inTransaction = TransactionSynchronizationManager.isActualTransactionActive() && source.inUse() != null;
+        if (of == source && !inTransaction) {
+            unasked.add(used);
+        }
+    }
+
+    /** Checks which server answered the method, just before this connection goes back to its pool. */
+    void leaves(Connection used) {
+        if (unasked.remove(used)) {
+            asked = true;
+            doubtful = doubtful || !source.caches().mayKeepWhatWasReadBy(used, false);
+        }
+    }
+
+    /** A transaction that began after the lookup is about to commit on this thread: the value may come from there. */
+    void sawCommit() {
+        boolean own = apart && source.inUse() != connection;
+        wasApart |= own;
+        asked = true;
+        // The writers' locks do not cover a transaction in another database, or on a replica.
+        doubtful |= (apart && !own) || !source.mayShow(older && !own);
+    }
+
+    /** A transaction was rolled back meanwhile, and what it had written may be in the value. */
+    void sawRollback() {
+        doubtful = true;
+    }
+
+    /** The method has returned on the thread that called it. */
+    void loaded(@Nullable Object value) {
+        List.copyOf(unasked).forEach(this::leaves);
+        end(value, !doubtful && (apart ? wasApart : mayShow()));
+    }
+
+    private boolean mayShow() {
+        boolean held = older || (source.canBeAsked() && source.inUse() != null);
+        return held ? source.mayShow(older) : asked || mayShowUnseen();
+    }
+
+    private boolean mayShowUnseen() {
+        return source.caches().mayKeepWhatWasReadByAnyConnection();
+    }
+
+    /** The method has finished on another thread, whose transactions were not watched. */
+    void loadedElsewhere(@Nullable Object value) {
+        end(value, !doubtful && !source.hasOtherServers() && mayShowUnseen());
+    }
+
+    private void end(@Nullable Object value, boolean mayKeep) {
+        try (lookup) {
+            if (mayKeep) {
+                lookup.fill(value);
+            }
+        }
+    }
+
+    /** Releases the claim without a value. */
+    void giveUp() {
+        lookup.close();
+    }
+}

@@ -1,0 +1,45 @@
+package dev.lockstep.spring.database;
+
+import dev.lockstep.readthrough.CachedDatabase;
+import dev.lockstep.readthrough.Changes;
+import java.sql.SQLException;
+import org.jspecify.annotations.Nullable;
+
+/** The database behind some caches, as the calling thread sees it. */
+interface ValueSource extends AutoCloseable {
+
+    CachedDatabase caches();
+
+    /** Creates the tables that never-older needs, or what is missing of them. */
+    void createTables() throws SQLException;
+
+    /** The connection to it that this thread keeps for a while, so that a load may use that; null if there is none. */
+    @Nullable
+    Object inUse();
+
+    /** Whether the next load on this thread can see exactly what is committed now. Sends no query. */
+    boolean showsNewest();
+
+    /**
+     * Whether the value that this thread has just loaded may be cached. False in doubt.
+     *
+     * @param older whether it had its connection before the load
+     */
+    boolean mayShow(boolean older);
+
+    /** Whether the database can say which server answers. A cache that is soon-equal also works beside those that cannot. */
+    boolean canBeAsked();
+
+    /** Whether a load on another thread may go to another server, such as a replica. */
+    boolean hasOtherServers();
+
+    /**
+     * Prepares caches for the commit of the current transaction.
+     *
+     * @return false if this thread is in no transaction of this source that could have changed anything
+     */
+    boolean beforeCommit(Changes changes) throws SQLException;
+
+    @Override
+    void close();
+}
