@@ -3,11 +3,7 @@ package dev.lockstep.client;
 import dev.lockstep.client.internal.call.Freshness;
 import java.time.Duration;
 
-/**
- * How fresh an answer must be, and so which copies may give it. Immutable.
- *
- * <p>Writes always go to the primary; consistency is about reads.
- */
+/** How fresh a read must be, and therefore which nodes may answer it. Writes always go to the primary. Immutable. */
 public final class Consistency {
 
     private static final Consistency PRIMARY_ONLY = new Consistency(Freshness.PRIMARY);
@@ -20,13 +16,13 @@ public final class Consistency {
         this.freshness = freshness;
     }
 
-    /** The primary answers. */
+    /** Only the primary answers. */
     public static Consistency primary() {
         return PRIMARY_ONLY;
     }
 
     /**
-     * Any copy answers that holds all that the session has written or read: a session reads its own writes and never goes
+     * Any node may answer that has everything that the session has written or read. So a session reads its own writes, and never goes
      * back in time.
      */
     public static Consistency session() {
@@ -34,10 +30,10 @@ public final class Consistency {
     }
 
     /**
-     * Any copy answers that holds every write which anybody got acknowledged more than {@code bound} before the call was
-     * made. Measured with this process's clock against answers of the primary; no server clock is involved.
+     * Any node may answer that has every write, from any client, that was acknowledged more than {@code bound} before the call.
+     * Lockstep measures this with its own clock and the primary's replies, and uses no server's clock.
      *
-     * @param bound longer than zero; below a network round trip every read has to ask the primary first
+     * @param bound more than zero. If it is shorter than a network round trip, every read has to ask the primary first
      */
     public static Consistency boundedStaleness(Duration bound) {
         if (bound.isNegative() || bound.isZero()) {
@@ -47,7 +43,7 @@ public final class Consistency {
         return new Consistency(new Freshness(Freshness.Level.BOUNDED, bound));
     }
 
-    /** Any copy answers, however old its data. The only level without a promise. */
+    /** Any node may answer, however old its data is. This is the only level without a promise. */
     public static Consistency any() {
         return ANYTHING;
     }

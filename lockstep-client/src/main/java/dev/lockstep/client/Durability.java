@@ -5,11 +5,10 @@ import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How many replicas must hold a write before its call returns, and how long it waits for them. Immutable.
+ * How many replicas must hold a write before its call returns, and how long the call waits for them. Immutable.
  *
- * <p>Durability is about writes; reads are not delayed. A replica holds a write once it has applied it in memory. A write
- * that the primary has executed and that is not confirmed in time ends with {@link NotDurableException}, which says who has
- * it.
+ * <p>A replica holds a write once it has applied it in memory. If the primary has executed a write and the replicas do not confirm it
+ * in time, the call fails with a {@link NotDurableException}, which names the replicas that hold it. Reads are not delayed.
  */
 public final class Durability {
 
@@ -21,14 +20,14 @@ public final class Durability {
         this.confirmation = new Confirmation(replicas, timeout);
     }
 
-    /** A write returns once the primary has executed it: a failover may lose it. */
+    /** A write returns once the primary has executed it. A failover may lose it. */
     public static Durability none() {
         return NONE;
     }
 
     /**
-     * A write returns once {@code n} replicas that may be promoted hold it. It survives the death of its primary alone, as
-     * long as the replica that is promoted is one that is furthest on: with Redis Sentinel if priorities are equal.
+     * A write returns once {@code n} promotable replicas hold it. It survives if only the primary dies and the replica with the
+     * highest offset is promoted. Redis Sentinel chooses that replica if all priorities are equal.
      *
      * @param n at least 1
      */
@@ -41,18 +40,17 @@ public final class Durability {
     }
 
     /**
-     * A write returns once every replica that may be promoted holds it, however many die afterwards. Replicas count by who
-     * they are: one that is down is waited for, until Sentinel or the cluster has forgotten it ({@code SENTINEL RESET},
-     * {@code CLUSTER FORGET}) or must not promote it (priority 0, {@code nofailover}). Without any replica no write is
-     * confirmed.
+     * A write returns once every promotable replica holds it, so it survives a failover however many nodes die. Lockstep also waits
+     * for a replica that is down, until Sentinel or the cluster has forgotten it ({@code SENTINEL RESET}, {@code CLUSTER FORGET}) or
+     * must not promote it (priority 0, {@code nofailover}). Without any replica, no write is confirmed.
      */
     public static Durability allReplicas() {
         return new Durability(Confirmation.ALL, null);
     }
 
     /**
-     * The same with a time of its own to wait for replicas, from the primary's answer on. Without one a write waits for as
-     * long as its call may take, and never longer.
+     * The same durability with a limit on the wait for replicas, counted from the primary's reply. The call's timeout always applies
+     * as well, and is the only limit by default.
      */
     public Durability within(Duration time) {
         if (time.isNegative() || time.isZero()) {

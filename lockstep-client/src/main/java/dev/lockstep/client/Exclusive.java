@@ -10,12 +10,11 @@ import io.lettuce.core.api.sync.RedisCommands;
 import io.lettuce.core.codec.RedisCodec;
 
 /**
- * A connection to the primary that one caller has to itself: MULTI, WATCH, EXEC, SELECT, WAIT, CLIENT.
+ * A connection to the primary that one caller has to itself, for MULTI, WATCH, EXEC, SELECT, WAIT and CLIENT.
  *
- * <p>It belongs to one primary. When that is lost, the calls on it end with the exception that says what became of them,
- * and another one must be opened; a transaction is never repeated by itself. What it writes is seen by the {@link Lockstep}'s
- * session reads. To be used by one thread at a time, like the transaction that it may hold; {@link #close()} may be called
- * from any.
+ * <p>The connection belongs to one primary. If that primary is lost, each open call fails with an exception that says whether it ran,
+ * and you must open another connection. Lockstep never repeats a transaction. The session reads of the {@link Lockstep} see what this
+ * connection writes. Only one thread at a time may use it, since it may hold a transaction, but any thread may close it.
  *
  * @param <K> key type
  * @param <V> value type
@@ -39,12 +38,12 @@ public final class Exclusive<K, V> implements AutoCloseable {
         return facade.async();
     }
 
-    /** Lettuce's connection, for its pools and its reactive API. It is no longer open once its primary is lost. */
+    /** This connection as Lettuce's type, for pools and the reactive API. It counts as closed once its primary is lost. */
     public StatefulRedisConnection<K, V> connection() {
         return facade;
     }
 
-    /** Closes the connection; a transaction that was not executed is discarded. */
+    /** Closes the connection, and discards a transaction that was not executed. */
     @Override
     public void close() {
         facade.close();

@@ -6,9 +6,9 @@ import java.time.Duration;
 /**
  * A change of a shard's primary.
  *
- * @param shard the shard's name such as {@code mymaster}
+ * @param shard the shard's name, such as {@code mymaster}
  * @param from the former primary
- * @param to the new one; the same address if it was restarted in place
- * @param outage from the moment when calls began to be held to the moment when they flow again
+ * @param to the new primary; the same address if the server was restarted in place
+ * @param outage how long Lockstep held the shard's calls
  */
 public record Failover(String shard, NodeAddress from, NodeAddress to, Duration outage) {}

@@ -33,7 +33,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A deployment (one server, a Sentinel group, a Redis Cluster) as one consistent cache: the entry to everything.
+ * The client's entry point. It presents a deployment (one server, a Sentinel group or a Redis Cluster) as one consistent cache.
  *
  * <pre>{@code
  * try (Lockstep cache = Lockstep.connect("redis-sentinel://:mypassword@127.0.0.1:26379#mymaster")) {
@@ -42,8 +42,8 @@ import org.slf4j.LoggerFactory;
  * }
  * }</pre>
  *
- * <p>Thread-safe and made to be shared: one instance per deployment and process, closed at the end. It follows failovers,
- * replicas that come and go, sentinels that move, and slots that change hands, for as long as it is open.
+ * <p>Thread-safe. Share one instance for each deployment in your process, and close it at the end. While it is open, it follows
+ * failovers, replicas that come and go, sentinels that move, and slots that change their owner.
  */
 public final class Lockstep implements AutoCloseable {
 
@@ -62,22 +62,22 @@ public final class Lockstep implements AutoCloseable {
     private final View<String, String> session;
 
     /**
-     * Connects to the deployment that a URI names, such as {@code
-     * redis-sentinel://:password@host1:26379,host2:26379?socketTimeout=100ms#mymaster} or {@code redis://host:6379}.
+     * Connects to the deployment that a URI names, such as {@code redis://host:6379} or
+     * {@code redis-sentinel://:password@host1:26379,host2:26379?socketTimeout=100ms#mymaster}.
      *
-     * @throws TopologyException if no primary is found and verified, saying what was seen instead
-     * @throws IllegalArgumentException if the URI cannot be read
+     * @throws TopologyException if Lockstep cannot find and verify a primary. The message says what it found instead
+     * @throws IllegalArgumentException if the URI is malformed
      */
     public static Lockstep connect(String uri) {
         return builder(uri).connect();
     }
 
-    /** Everything that a URI does not say. */
+    /** A builder for the settings that a URI cannot express. */
     public static Builder builder(String uri) {
         return builder(Deployment.parse(uri));
     }
 
-    /** Everything that the deployment does not say; what it can say is in {@link Deployment#toBuilder()}. */
+    /** A builder for the client's own settings. {@link Deployment#toBuilder()} has the settings of the deployment. */
     public static Builder builder(Deployment deployment) {
         return new Builder(deployment);
     }
@@ -126,43 +126,43 @@ public final class Lockstep implements AutoCloseable {
         pubSubs.follow();
     }
 
-    /** Reads and writes on the primary. */
+    /** The view that reads and writes on the primary. */
     public View<String, String> primary() {
         return primary;
     }
 
     /**
-     * Reads from a replica that holds everything the views of this Lockstep have written or read under the same keys: waits
-     * for one to catch up, and asks the primary only if none can. Writes go to the primary.
+     * The view that reads from a replica. That replica has everything that the views of this Lockstep have written or read under the
+     * same keys. A read waits for a replica to catch up, and goes to the primary only if none does. Writes go to the primary.
      */
     public View<String, String> replica() {
         return replica;
     }
 
     /**
-     * Reads from whichever copy now holds everything the views of this Lockstep have written or read under the same keys.
-     * Writes go to the primary.
+     * The view that reads from any node that already has everything that the views of this Lockstep have written or read under the
+     * same keys. Writes go to the primary.
      */
     public View<String, String> session() {
         return session;
     }
 
-    /** A session of its own, which has seen nothing yet. */
+    /** A separate session, which has seen nothing yet. */
     public Session newSession() {
         return new Session(core, listeners, false);
     }
 
     /**
-     * A session, such as that of one request, that shares its sight with the views of this Lockstep: it sees what they have
-     * written or read, and they see what it writes. Its token is only about what it has seen itself.
+     * A session that is joined to the views of this Lockstep, for example for one request. It sees what those views have written or
+     * read, and they see what it writes. Its token covers only what the session has seen itself.
      */
     public Session newJoinedSession() {
         return new Session(core, listeners, true);
     }
 
     /**
-     * A session that has seen what another one, here or in another process, had seen when it gave {@code token}. What a
-     * failover has taken back since then is told to the listener at once.
+     * A session that continues from the {@code token} of another session, of this or another process. If a failover has taken back
+     * something that the token covers, Lockstep reports that to the listeners at once.
      */
     public Session newSession(SessionToken token) {
         Session continued = newSession();
@@ -171,23 +171,22 @@ public final class Lockstep implements AutoCloseable {
     }
 
     /**
-     * A connection to the primary for one caller: transactions, SELECT, WAIT and whatever else has a state.
+     * Opens a connection to the primary for one caller: for transactions, SELECT, WAIT and other commands that need connection state.
      *
-     * @throws UnsupportedOperationException on a Redis Cluster, where a connection serves one slot: see {@link
-     *     #exclusive(String)}
+     * @throws UnsupportedOperationException on a Redis Cluster, where a connection serves one slot: use {@link #exclusive(String)}
      */
     public Exclusive<String, String> exclusive() {
         return exclusive(StringCodec.UTF8);
     }
 
-    /** An exclusive connection with keys and values of other types; as {@link #exclusive()}. */
+    /** As {@link #exclusive()}, with keys and values of other types. */
     public <K, V> Exclusive<K, V> exclusive(RedisCodec<K, V> codec) {
         return primary.codec(codec).exclusive();
     }
 
     /**
-     * A connection for one caller to the primary that owns {@code key}, for this key and all keys of the same slot. On a
-     * deployment without slots the key does not matter.
+     * Opens a connection for one caller to the primary that owns {@code key}. It serves all keys of that slot. Without a Redis
+     * Cluster, the key does not matter.
      */
     public Exclusive<String, String> exclusive(String key) {
         return exclusive(StringCodec.UTF8, key);
@@ -199,23 +198,23 @@ public final class Lockstep implements AutoCloseable {
     }
 
     /**
-     * A connection for messages, which follows the primary: after a failover its channels and patterns are subscribed again
-     * there. What was published in between is lost, as it is with any Redis pub/sub. Events of keys, whose channels begin with {@code
-     * __keyspace@} or {@code __keyevent@}, are heard from every primary of a Redis Cluster. The caller closes it.
+     * Opens a Pub/Sub connection, which the caller must close. After a failover, it subscribes to its channels and patterns on the new
+     * primary. Messages published in between are lost, as always with Redis Pub/Sub. In a Redis Cluster, it receives the keyspace
+     * notifications (channels that begin with {@code __keyspace@} or {@code __keyevent@}) of every primary.
      */
     public StatefulRedisPubSubConnection<String, String> pubSub() {
         return pubSub(StringCodec.UTF8);
     }
 
-    /** A connection for messages with channels and messages of other types. */
+    /** As {@link #pubSub()}, with channels and messages of other types. */
     public <K, V> StatefulRedisPubSubConnection<K, V> pubSub(RedisCodec<K, V> codec) {
         return pubSubs.open(codec);
     }
 
     /**
-     * A connection for the shard channels (SSUBSCRIBE, SPUBLISH; Redis 7.0 and later) of the slot that {@code shardChannel}
-     * belongs to, which follows that slot: after a failover, or when the slot has moved, its channels are subscribed again
-     * where the slot is. What was published in between is lost. The caller closes it.
+     * Opens a Pub/Sub connection for the shard channels (SSUBSCRIBE, SPUBLISH; Redis 7.0 and later) in the slot of
+     * {@code shardChannel}. After a failover or a move of the slot, it subscribes to its channels on the slot's new primary. Messages
+     * published in between are lost. The caller must close the connection.
      */
     public StatefulRedisPubSubConnection<String, String> pubSub(String shardChannel) {
         return pubSub(StringCodec.UTF8, shardChannel);
@@ -226,33 +225,33 @@ public final class Lockstep implements AutoCloseable {
         return pubSubs.open(codec, core.slotOf(codec, shardChannel));
     }
 
-    /** What happened since the start. */
+    /** The counters of this Lockstep since its start. */
     public LockstepStats stats() {
         return stats;
     }
 
-    /** The deployment as it was last observed. */
+    /** The deployment as Lockstep last observed it. */
     public Topology topology() {
         return watcher.current();
     }
 
     /**
-     * Makes a replica the primary, without the loss of an acknowledged write, of a Sentinel group or of a cluster of one
-     * shard; the servers choose which. Waits until that has taken place, which takes some seconds. For less than a second of
-     * them nobody takes writes: calls of this and every other Lockstep wait, those of other clients too, and end as {@code
-     * READONLY} errors there.
+     * Makes a replica the primary without losing an acknowledged write, in a Sentinel group or a cluster of one shard. The servers
+     * choose the replica. This method waits until the switchover is complete, which takes some seconds. For less than a second, no
+     * node accepts writes. The calls of every Lockstep wait during that time. The writes of other clients wait too, and then fail with
+     * {@code READONLY}.
      *
-     * @throws SwitchoverException if it would not be safe, or failed; it says whether anything changed
+     * @throws SwitchoverException if the switchover would not be safe, or has failed. The exception says whether anything has changed
      */
     public Switchover switchover() {
         return switchTo(null);
     }
 
     /**
-     * Makes one replica, {@code host:port}, the primary of its shard; as {@link #switchover()}. On a Sentinel group this may
-     * take ten seconds more, until every sentinel knows that this one is preferred.
+     * As {@link #switchover()}, but makes the given replica ({@code host:port}) the primary of its shard. In a Sentinel group this may
+     * take ten seconds longer, until every sentinel knows that this replica is preferred.
      *
-     * @throws SwitchoverException if it would not be safe, or failed; it says whether anything changed
+     * @throws SwitchoverException if the switchover would not be safe, or has failed. The exception says whether anything has changed
      */
     public Switchover switchover(String replica) {
         return switchTo(NodeAddress.parse(replica));
@@ -284,7 +283,7 @@ public final class Lockstep implements AutoCloseable {
         return "Lockstep[" + core.environment.deployment() + "]";
     }
 
-    /** What a {@link Lockstep} is made from. Not thread-safe. */
+    /** The settings of a {@link Lockstep}. Not thread-safe. */
     public static final class Builder {
 
         private final Deployment deployment;
@@ -303,27 +302,27 @@ public final class Lockstep implements AutoCloseable {
             this.deployment = deployment;
         }
 
-        /** Somebody to tell of failovers, rollbacks and replicas; may be called several times. */
+        /** Adds a listener for failovers, rollbacks and changes of replicas. You may add several. */
         public Builder listener(LockstepListener listener) {
             listeners.add(listener);
             return this;
         }
 
-        /** What views do by default when a failover took back what they had seen. Default: report. */
+        /** What views do when a failover has taken back what they had seen, unless a view chooses otherwise. Default: report it. */
         public Builder onRollback(OnRollback choice) {
             onRollback = choice;
             return this;
         }
 
-        /** What becomes of a call to a slot of a Redis Cluster that no shard owns. Default: it waits. */
+        /** What happens to a call whose slot has no owner in a Redis Cluster. Default: the call waits. */
         public Builder onUncovered(OnUncovered choice) {
             uncovered = choice;
             return this;
         }
 
         /**
-         * A shorter timeout for calls whose first key begins with {@code prefix}, on every view: for a use of Redis that should fail
-         * fast, such as a rate limiter. Of several prefixes that match, the longest counts. Exclusive connections keep their timeout.
+         * Sets a shorter timeout, on every view, for calls whose first key begins with {@code prefix}. It suits keys that should fail
+         * fast, such as a rate limiter's. The longest matching prefix counts. Exclusive connections keep their timeout.
          */
         public Builder keyTimeout(String prefix, Duration timeout) {
             if (timeout.isNegative() || timeout.isZero()) {
@@ -334,21 +333,21 @@ public final class Lockstep implements AutoCloseable {
             return this;
         }
 
-        /** How many calls per shard may wait for a primary; further ones fail at once. Default: 65,536. */
+        /** How many calls of each shard may wait for a primary. Further calls fail at once. Default: 65,536. */
         public Builder heldCalls(int most) {
             heldCalls = (int) atLeastOne("heldCalls", most);
             return this;
         }
 
-        /** How many bytes of arguments the calls that wait for a primary may have. Default: 64 MiB. */
+        /** How many bytes the calls of each shard that wait for a primary may take. Default: 64 MiB. */
         public Builder heldBytes(long most) {
             heldBytes = atLeastOne("heldBytes", most);
             return this;
         }
 
         /**
-         * How many bytes per shard remember acknowledged writes that are not yet known to be on all replicas, a few dozen
-         * each; beyond that the oldest are forgotten, which is counted and told. Default: 16 MiB.
+         * The size of each shard's journal of acknowledged writes that are not yet known to be on all replicas. A write takes a few
+         * dozen bytes. A full journal forgets its oldest writes, which Lockstep counts and reports. Default: 16 MiB.
          */
         public Builder journalBytes(long most) {
             journalBytes = atLeastOne("journalBytes", most);
@@ -356,15 +355,15 @@ public final class Lockstep implements AutoCloseable {
         }
 
         /**
-         * How long a read of a {@code replica()} view waits for a replica to catch up before the primary is asked. Default:
-         * 500 ms, and never beyond the call's own time.
+         * How long a read of a {@code replica()} view waits for a replica to catch up before it goes to the primary. The call's
+         * timeout applies as well. Default: 500 ms.
          */
         public Builder replicaPatience(Duration patience) {
             replicaPatience = patience;
             return this;
         }
 
-        /** Lettuce's threads and timers, to share them with other clients; who passes them in closes them. */
+        /** Shares Lettuce's threads and timers with other clients. The caller must close these resources: Lockstep does not. */
         public Builder clientResources(ClientResources shared) {
             resources = shared;
             return this;
@@ -383,7 +382,7 @@ public final class Lockstep implements AutoCloseable {
         /**
          * Finds and verifies the primary.
          *
-         * @throws TopologyException if there is none, saying what was seen instead
+         * @throws TopologyException if there is no primary. The message says what Lockstep found instead
          */
         public Lockstep connect() {
             later = false;
@@ -391,8 +390,8 @@ public final class Lockstep implements AutoCloseable {
         }
 
         /**
-         * Returns at once, also while there is no primary yet: an application may start before its servers. Calls wait for
-         * the primary within their time; what then keeps them waiting is in their exception.
+         * Returns at once, even if there is no primary yet, so that an application may start before its servers. Calls wait for the
+         * primary within their timeout. If a call times out, its exception says why there was no primary.
          */
         public Lockstep connectLater() {
             later = true;

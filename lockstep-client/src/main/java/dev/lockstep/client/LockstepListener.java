@@ -1,32 +1,23 @@
 package dev.lockstep.client;
 
-/**
- * Told of what happens behind the calls. All methods are called from internal threads, which must not be blocked; what
- * they throw is logged.
- */
+/** Receives the client's events. Lockstep calls it on internal threads, which it must not block, and logs what it throws. */
 public interface LockstepListener {
 
-    /** Another node has become the primary, and calls flow to it. After the rollbacks that it caused. */
+    /** Another node has become the primary, and calls now go to it. Called after the rollbacks that the failover has caused. */
     default void onFailover(Failover failover) {}
 
-    /** A failover took back what a session had seen. Before any answer of the new primary reaches the session. */
+    /** A failover has taken back what a session had seen. Called before any reply of the new primary reaches the session. */
     default void onRollback(Rollback rollback) {}
 
-    /**
-     * A failover or a restart took acknowledged writes back, or nothing shows that it did not. Before any answer of the new
-     * primary.
-     */
+    /** A failover or a restart has lost acknowledged writes, or may have. Called before any reply of the new primary. */
     default void onWritesLost(LostWrites lost) {}
 
-    /**
-     * A server has a setting with which it may tell that it holds what it does not hold. Soon after the first connection to
-     * it.
-     */
+    /** A server has a setting under which it may claim data that it lacks. Called soon after the first connection to it. */
     default void onUnsafeSetting(UnsafeSetting setting) {}
 
-    /** A replica can be read from: a new one, or one that came back. */
+    /** A replica is available for reads: it is new, or has come back. */
     default void onReplicaUp(ReplicaEvent replica) {}
 
-    /** A replica cannot be read from any more. */
+    /** A replica is no longer available for reads. */
     default void onReplicaDown(ReplicaEvent replica) {}
 }

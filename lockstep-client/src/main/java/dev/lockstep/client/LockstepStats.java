@@ -2,7 +2,7 @@ package dev.lockstep.client;
 
 import dev.lockstep.client.internal.runtime.Counters;
 
-/** Counters of one {@link Lockstep}, from its start. Each is exact; together they are not one moment. */
+/** The counters of one {@link Lockstep} since its start. Each is exact, but together they are no atomic snapshot. */
 public final class LockstepStats {
 
     private final Counters counters;
@@ -16,17 +16,17 @@ public final class LockstepStats {
         return counters.replicaReads.sum();
     }
 
-    /** Reads of views other than {@code primary()} that the primary answered. */
+    /** Reads that the primary answered for views other than {@code primary()}. */
     public long primaryReads() {
         return counters.primaryReads.sum();
     }
 
-    /** Those of {@link #primaryReads()} that preferred a replica and found none able to answer. */
+    /** Those {@link #primaryReads()} that preferred a replica, but found none that could answer. */
     public long fallbacks() {
         return counters.fallbacks.sum();
     }
 
-    /** Answers of replicas that were thrown away because they were older than promised. */
+    /** Replies of replicas that Lockstep discarded because they were older than promised. */
     public long staleAnswersPrevented() {
         return counters.staleAnswers.sum();
     }
@@ -36,27 +36,27 @@ public final class LockstepStats {
         return counters.held.sum();
     }
 
-    /** Calls that were sent again, or elsewhere. */
+    /** Calls that Lockstep sent again, to the same node or to another. */
     public long callsRetried() {
         return counters.retried.sum();
     }
 
-    /** Writes of durable views that enough replicas held in time. */
+    /** Writes of durable views that enough replicas confirmed in time. */
     public long writesConfirmed() {
         return counters.confirmed.sum();
     }
 
-    /** Acknowledged writes that a failover took back, or perhaps took back, each told to the listener. */
+    /** Acknowledged writes that a failover took back, or may have. Lockstep has reported each to the listeners. */
     public long writesLost() {
         return counters.lost.sum();
     }
 
-    /** Keys with lost writes that were removed, as {@link RepairPolicy#INVALIDATE} asks for. */
+    /** Keys with lost writes that Lockstep deleted because of {@link RepairPolicy#INVALIDATE}. */
     public long keysRepaired() {
         return counters.repaired.sum();
     }
 
-    /** Acknowledged writes that the journal had no room for: if a failover takes them back, nobody can tell. */
+    /** Acknowledged writes that the journal had no room for. If a failover takes them back, Lockstep cannot name their keys. */
     public long writesForgotten() {
         return counters.forgotten.sum();
     }
@@ -66,7 +66,7 @@ public final class LockstepStats {
         return counters.failovers.sum();
     }
 
-    /** Things seen that a failover took back, each told to the listener. */
+    /** How often a failover took back something that a session had seen. Lockstep has reported each case to the listeners. */
     public long rollbacks() {
         return counters.rollbacks.sum();
     }

@@ -7,31 +7,30 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Acknowledged writes that a failover or a restart took back, or that cannot be shown to have survived it.
+ * Acknowledged writes that a failover or a restart took back, or that Lockstep cannot show to have survived it.
  *
  * @param shard the shard's name
  * @param history the history that is valid now
- * @param writes what is gone, in the order of its execution; writes whose reply came in one batch share a position, so if
- *     the history ends within it, all of the batch are listed
- * @param forgotten acknowledged writes that were not yet known to be on all replicas, and that the journal had no room for:
- *     some of them may be lost too
- * @param confirmedToo whether earlier writes, which every replica had held, are gone as well, or nothing shows that they are
- *     not: a server came back with less than it had told. They are not remembered, and so not listed
+ * @param writes the lost writes, in the order of their execution. The writes of one batch share a position, so the list has the whole
+ *     batch if the surviving history ends within it
+ * @param forgotten how many acknowledged writes the full journal forgot before they were known to be on all replicas. Some of them may
+ *     be lost too
+ * @param confirmedToo whether earlier writes that every replica had held are lost too, or may be, because a server came back with less
+ *     data than it had reported. Lockstep does not remember those writes, so it cannot list them
  */
 public record LostWrites(String shard, String history, List<Write> writes, long forgotten, boolean confirmedToo) {
 
     /**
-     * One write.
+     * One lost write. A command with several keys is listed once for each key.
      *
-     * @param key what it wrote to, read-only; empty for a command without keys, such as FLUSHALL. One with several keys is
-     *     listed once for each
-     * @param position the end of the batch that it was executed in; null if that was never told
-     * @param certain false if nothing tells whether the present history holds it
-     * @param repaired whether the key is removed from the new primary, as {@link RepairPolicy#INVALIDATE} asks for
+     * @param key the key, read-only; empty for a command without keys, such as FLUSHALL
+     * @param position the end of the write's batch; null if the primary never reported it
+     * @param certain false if Lockstep cannot tell whether the present history has the write
+     * @param repaired whether Lockstep deletes the key on the new primary because of {@link RepairPolicy#INVALIDATE}
      */
     public record Write(ByteBuffer key, @Nullable Position position, boolean certain, boolean repaired) {
 
-        /** The key as text, if it is UTF-8. */
+        /** The key, decoded as UTF-8. */
         public String keyText() {
             return StandardCharsets.UTF_8.decode(key.duplicate()).toString();
         }
@@ -46,7 +45,7 @@ public record LostWrites(String shard, String history, List<Write> writes, long 
         writes = List.copyOf(writes);
     }
 
-    /** How many, and the first keys, for people. */
+    /** A readable summary: the number of writes, and the first keys. */
     @Override
     public String toString() {
         String keys =

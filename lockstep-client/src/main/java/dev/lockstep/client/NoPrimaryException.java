@@ -1,6 +1,6 @@
 package dev.lockstep.client;
 
-/** No primary was there to take the call within its time; it was certainly not executed. */
+/** No primary was available within the call's timeout. The call was certainly not executed. */
 public final class NoPrimaryException extends NotSentException {
 
     public NoPrimaryException(String message) {

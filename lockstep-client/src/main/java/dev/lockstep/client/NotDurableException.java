@@ -5,8 +5,8 @@ import io.lettuce.core.RedisException;
 import java.util.List;
 
 /**
- * A write was executed by its primary, and is not held by as many replicas as asked for: not yet, or, if {@link #isLost()},
- * not at all any more, since a failover took it back.
+ * The primary has executed a write, but fewer replicas hold it than the view requires. They may still get it, unless a failover has
+ * taken it back: see {@link #isLost()}.
  */
 public final class NotDurableException extends RedisException {
 
@@ -15,8 +15,8 @@ public final class NotDurableException extends RedisException {
     /**
      * A replica that is not known to hold the write.
      *
-     * @param bytes how many bytes of the replication stream it lacks at most; -1 if that is not known
-     * @param problem what is wrong with it, for people; empty if nothing is known
+     * @param bytes how many bytes of the replication stream the replica lacks at most; -1 if that is unknown
+     * @param problem a readable description of the replica's problem; empty if none is known
      */
     public record Lacking(NodeAddress replica, long bytes, String problem) {
 
@@ -43,12 +43,12 @@ public final class NotDurableException extends RedisException {
         return holders;
     }
 
-    /** The replicas that count and are not known to hold it. */
+    /** The promotable replicas that are not known to hold the write. */
     public List<Lacking> lacking() {
         return lacking;
     }
 
-    /** Whether a failover took the write back: the present primary does not hold it, or cannot be shown to. */
+    /** Whether a failover took the write back: the present primary lacks it, or Lockstep cannot show that it has it. */
     public boolean isLost() {
         return lost;
     }

@@ -3,8 +3,8 @@ package dev.lockstep.client;
 import io.lettuce.core.RedisException;
 
 /**
- * The call was certainly not executed by any server: it is safe to make it again. Lockstep already kept trying within the
- * call's time. Where repeating cannot help it is a {@link RefusedException}.
+ * No server has executed the call, so it is safe to make it again. Lockstep has already kept trying within the call's timeout. If
+ * another try cannot help, the exception is a {@link RefusedException}.
  */
 public class NotSentException extends RedisException {
 

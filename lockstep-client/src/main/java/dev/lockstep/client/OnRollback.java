@@ -1,9 +1,9 @@
 package dev.lockstep.client;
 
-/** What a view does when a failover took back writes that its session had seen, so that no copy can keep the promise. */
+/** What a view does when a failover has taken back writes that its session had seen, so that no node can keep the promise. */
 public enum OnRollback {
-    /** Tell the {@link LockstepListener} before the next answer, and go on from what there is now. */
+    /** Notify the {@link LockstepListener} before the next reply, and continue with the new primary's data. */
     REPORT,
-    /** Tell the listener, and fail the session's next read once, with {@link StaleReadException}. */
+    /** Notify the listener, and fail the session's next read once with a {@link StaleReadException}. */
     FAIL
 }

@@ -1,9 +1,9 @@
 package dev.lockstep.client;
 
-/** What becomes of a call to a slot of a Redis Cluster that no shard owns. */
+/** What happens to a call whose slot has no owner in a Redis Cluster. */
 public enum OnUncovered {
-    /** It waits within its timeout until a shard owns the slot, and fails with {@link NoPrimaryException} if none does. */
+    /** The call waits for an owner within its timeout, and then fails with a {@link NoPrimaryException}. */
     WAIT,
-    /** It fails at once with {@link NotSentException}. */
+    /** The call fails at once with a {@link NotSentException}. */
     FAIL
 }

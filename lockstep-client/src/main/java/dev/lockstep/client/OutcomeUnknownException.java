@@ -3,8 +3,8 @@ package dev.lockstep.client;
 import io.lettuce.core.RedisException;
 
 /**
- * The write was sent and not answered: it may have been executed, or may not. Lockstep does not repeat it, because
- * executing it twice would not be the same as executing it once.
+ * Lockstep sent a write and got no reply, so the server may or may not have executed it. Lockstep does not repeat the write, because a
+ * second execution could change the result.
  */
 public final class OutcomeUnknownException extends RedisException {
 

@@ -4,10 +4,7 @@ import io.lettuce.core.RedisException;
 import java.util.List;
 import java.util.stream.Collectors;
 
-/**
- * A command that was sent in parts, since its keys belong to several slots of a Redis Cluster, has failed in some of them.
- * The other parts were executed.
- */
+/** Lockstep split a command over several slots or shards of a Redis Cluster, and some parts failed. The others were executed. */
 public final class PartlyFailedException extends RedisException {
 
     private static final long serialVersionUID = 1L;
@@ -15,9 +12,8 @@ public final class PartlyFailedException extends RedisException {
     /**
      * A part that failed.
      *
-     * @param about its keys, or its shard, as text
-     * @param why what the same command on this part alone would have failed with, such as {@link NotSentException} or {@link
-     *     OutcomeUnknownException}
+     * @param about the part's keys or its shard, as text
+     * @param why the exception of this part alone, such as a {@link NotSentException} or an {@link OutcomeUnknownException}
      */
     public record Failure(String about, Throwable why) {}
 

@@ -1,8 +1,8 @@
 package dev.lockstep.client;
 
 /**
- * The call was not executed, and never will be as it is: its keys belong to different slots, or its codec cannot write its
- * arguments. Repeating it does not help; the message says what to change.
+ * The call was not executed, and repeating it does not help: for example, its keys belong to different slots, or its codec cannot
+ * encode its arguments. The message says what to change.
  */
 public class RefusedException extends NotSentException {
 

@@ -1,22 +1,19 @@
 package dev.lockstep.client;
 
-/** What is done about an acknowledged write that a failover took back. */
+/** What Lockstep does about an acknowledged write that a failover took back. */
 public enum RepairPolicy {
 
-    /** It is told: to the {@link LockstepListener}, to {@link LockstepStats}, to the log. */
+    /** Report the write to the {@link LockstepListener}, in {@link LockstepStats} and in the log. */
     REPORT,
 
     /**
-     * It is told, and its keys are removed from the new primary, before it answers any read of this Lockstep: for keys that
-     * can be loaded again from elsewhere, whose next reader shall find nothing rather than an old value.
+     * Report the write, and delete its keys on the new primary before that answers any read of this Lockstep. Use this for keys that
+     * you can load again from elsewhere, so that the next reader finds nothing rather than an old value.
      *
-     * <p>This removes the keys whoever wrote them: confirmed writes and those of other clients go as well.
+     * <p>The deletion also removes other writes to these keys, including confirmed writes and those of other clients.
      */
     INVALIDATE,
 
-    /**
-     * Nothing, and nobody is told: for keys that count for nothing after a failover, as those of a cache do that knows which of
-     * its values are old.
-     */
+    /** Do and report nothing. For keys that do not matter after a failover, as in a cache that recognises its stale values. */
     IGNORE
 }

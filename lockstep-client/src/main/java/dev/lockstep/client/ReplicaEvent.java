@@ -3,9 +3,9 @@ package dev.lockstep.client;
 import dev.lockstep.topology.NodeAddress;
 
 /**
- * A replica that came or went.
+ * A replica that has become available or unavailable for reads.
  *
  * @param shard the shard's name
- * @param replica its address
+ * @param replica the replica's address
  */
 public record ReplicaEvent(String shard, NodeAddress replica) {}

@@ -7,9 +7,9 @@ import dev.lockstep.client.internal.path.SessionPositions;
 import io.lettuce.core.codec.StringCodec;
 
 /**
- * One caller's line of sight: its reads show its own writes and never go back in time, whichever copy answers.
+ * One caller's sequence of calls. Its reads show its own writes and never go back in time, whichever node answers.
  *
- * <p>Its {@link #token()} lets another process continue it. Thread-safe; needs no closing.
+ * <p>Another process can continue the session from its {@link #token()}. Thread-safe; needs no closing.
  */
 public final class Session {
 
@@ -23,20 +23,20 @@ public final class Session {
                 Floors.ofSession(listeners.rollbacksOf(this), joined ? core.policy.floors() : null));
     }
 
-    /** Writes and reads on the primary, remembered by this session. */
+    /** The view that reads and writes on the primary. The session remembers what it sees there. */
     public View<String, String> primary() {
         return new View<>(core, policy, StringCodec.UTF8);
     }
 
     /**
-     * Reads rather wait for a replica that has caught up with this session than ask the primary, which answers if none can;
-     * writes go to the primary.
+     * The view whose reads wait for a replica to catch up with this session. Writes go to the primary, and so do reads if no replica
+     * catches up.
      */
     public View<String, String> replica() {
         return new View<>(core, policy.readingReplicas(true), StringCodec.UTF8);
     }
 
-    /** Reads from whichever copy has caught up with this session now; writes go to the primary. */
+    /** The view that reads from any node that has already caught up with this session. Writes go to the primary. */
     public View<String, String> session() {
         return new View<>(core, policy.readingReplicas(false), StringCodec.UTF8);
     }
@@ -46,22 +46,20 @@ public final class Session {
     }
 
     /**
-     * From now on its reads also see what another session, here or in another process, had seen when it gave {@code token}; as
-     * {@link Lockstep#newSession(SessionToken)} from the start.
+     * Makes this session's reads also show what another session, of this or another process, had seen when it made {@code token}.
+     * {@link Lockstep#newSession(SessionToken)} does the same for a new session.
      */
     public void continueFrom(SessionToken token) {
         new SessionPositions(core, floors()).continueFrom(token.seen());
     }
 
-    /** Whether a write of this session was executed. */
+    /** Whether a server has executed a write of this session. */
     public boolean hasWritten() {
         return floors().hasWritten();
     }
 
     /**
-     * What this session has seen until now, for another process to continue from.
-     *
-     * <p>Waits for the primary to tell its position if it has not yet.
+     * What this session has seen so far, for another process to continue from. Waits until the primary has reported its position.
      *
      * @throws StaleReadException if the position does not become known within the default timeout
      */

@@ -10,10 +10,10 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * What a session has seen, per shard, as compact text: for an HTTP header, a message, another process.
+ * What a session has seen of each shard, as a compact text for an HTTP header, a message or another process. Immutable.
  *
- * <p>Holds histories and offsets, no data and no secrets. Immutable. The text is {@code 1~shard~history~offset} with more
- * of the last three per further shard, which in a Redis Cluster is named by the slots that it has; only characters that need no quoting in a header or a URL.
+ * <p>A token holds histories and offsets, but no data and no secrets. Its text, {@code 1~shard~history~offset}, repeats the last three
+ * parts for each shard, and needs no quoting in a header or a URL. A Redis Cluster's shards are named after their slots.
  */
 public final class SessionToken {
 
@@ -28,9 +28,9 @@ public final class SessionToken {
     }
 
     /**
-     * Reads the text of a token.
+     * Parses the text of a token.
      *
-     * @throws IllegalArgumentException if it is none, with what was expected
+     * @throws IllegalArgumentException if the text is no token. The message says what was expected
      */
     public static SessionToken parse(String text) {
         String[] parts = text.strip().split("~", -1);

@@ -6,35 +6,31 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
-/**
- * The values that one reader keeps, by the names of their keys, and the places of those that he has asked for. Thread-safe.
- *
- * @param <V> value type
- */
+/** The values that one near cache keeps, by key, and placeholders for the values that it is reading. Thread-safe. */
 final class Shelf<V> {
-    /* A place is reserved before the value is asked for, and the value is put there only if it still is. Whatever tells that
-     * the key has changed takes the value away, or the place, and so also a value that was on its way: it may have been read
-     * before the change, though it arrives after it. */
+    /* A read puts a placeholder into the map first, and stores its value only if the placeholder is still there. An invalidation
+     * removes the value or the placeholder. So it also discards a value in flight, which the server may have read before the
+     * change. */
 
     private final ConcurrentMap<Object, Tracked<V>> kept;
     private final AtomicLong reports;
     final LongAdder changed = new LongAdder();
     final LongAdder lapsed = new LongAdder();
 
-    /** @param reports how many primaries have made, on all connections together */
+    /** @param reports counts the reports of all primaries, on all connections */
     Shelf(ConcurrentMap<Object, Tracked<V>> kept, AtomicLong reports) {
         this.kept = kept;
         this.reports = reports;
     }
 
     /**
-     * The value of the key, if it may be returned now; else null.
+     * The key's value, if the cache may return it now; null otherwise.
      *
      * @param session as in {@link Tracked#holds(long, long, Floors)}
      */
     @Nullable
     Tracked<V> current(Object name, long now, @Nullable Floors session) {
-        long number = reports.get(); // before the value is looked up: see Tracked
+        long number = reports.get(); // must come before the look-up: see Tracked
         Tracked<V> found = kept.get(name);
         if (found == null) {
             return null;
@@ -48,14 +44,14 @@ final class Shelf<V> {
         return null;
     }
 
-    /** Reserves a place for a value that is about to be asked for. */
+    /** Puts a placeholder for a value that the cache is about to read. */
     Tracked<V> reserve(Object name) {
         Tracked<V> place = Tracked.placeholder();
         kept.put(name, place);
         return place;
     }
 
-    /** What was asked for has arrived (null: nothing that could be kept). */
+    /** Replaces the placeholder with the value that was read, or removes it if the value is null because it cannot be kept. */
     void arrived(Object name, Tracked<V> place, @Nullable Tracked<V> value) {
         if (value == null) {
             kept.remove(name, place);

@@ -3,8 +3,8 @@ package dev.lockstep.client;
 import io.lettuce.core.RedisException;
 
 /**
- * No copy of the data can answer as fresh as promised: a failover took back what the session had seen, or no primary
- * could be asked how old the replicas are.
+ * No node can answer a read as fresh as promised. Either a failover took back what the session had seen, or Lockstep could not ask a
+ * primary how far the replicas are behind.
  */
 public final class StaleReadException extends RedisException {
 

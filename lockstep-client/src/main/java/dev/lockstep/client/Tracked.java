@@ -7,26 +7,26 @@ import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A value that was read and may be returned again for a while, or the place where one will stand. Immutable.
+ * A value that a near cache may return again for a while, or a placeholder for such a value. Immutable.
  *
- * <p>Kept by {@link TrackedReads}, in a map that its user provides.
+ * <p>{@link TrackedReads} keeps these in a map that its user provides.
  *
  * @param <V> value type
  */
 public final class Tracked<V> {
-    /* The connection that brings the values brings the changes too. So a report of the primary on it, "I stand at p", says
-     * that all changes up to p have arrived, and every value that is still kept is what the primary had at p. Hence:
+    /* Values and invalidations arrive on the same connection. So once the primary reports position p there, all invalidations up to p
+     * have arrived, and every value that is still kept equals the primary's value at p. A hit therefore checks:
      *
-     *   lease          The report was asked for at most so long ago: a primary that is frozen or cut off makes no more.
-     *   session        All that the session has seen is at or before p: its own writes, what it read elsewhere, a token.
-     *   failover       The report's lineage is that in which calls are answered now.
-     *   moved slot     The slot is where it was, and was nowhere else meanwhile.
-     *   order          The report was there before the value was looked up, or else a change that it covers may have
-     *                  taken the value away just after it was found. */
+     *   lease          The client asked for the report within the lease. A primary that is frozen or cut off sends no reports.
+     *   session        All that the session has seen is at or before p: its own writes, its reads elsewhere, and tokens.
+     *   failover       The report belongs to the lineage that answers calls now.
+     *   moved slot     The slot has not moved since the read, not even away and back.
+     *   order          The report arrived before the look-up. Otherwise an invalidation that it covers may have removed the value
+     *                  just after the look-up found it. */
 
     private final @Nullable V value;
 
-    // A copy of the terms, which saves each hit a look-up in memory. A mere place has no period.
+    // A copy of the ReuseTerms, which saves each hit a memory access. A placeholder has no period.
     private final @Nullable TrackingPeriod period;
     private final ReuseTerms.@Nullable Seen seen;
     private final long leaseNanos;
@@ -46,7 +46,7 @@ public final class Tracked<V> {
         this.bucket = terms == null ? 0 : terms.bucket();
     }
 
-    /** What stands for a value that was asked for and is not there yet. */
+    /** Stands for a value that is being read. */
     static <V> Tracked<V> placeholder() {
         return new Tracked<>(null, null);
     }
@@ -56,21 +56,18 @@ public final class Tracked<V> {
         return value;
     }
 
-    /**
-     * The history of Redis in which the value was read, and in which all changes of it are told: the replication id of its primary.
-     * Null if it may not be returned any more.
-     */
+    /** The replication ID of the primary that gave the value and invalidates it; null once the value must not be returned. */
     public @Nullable String history() {
         TrackingPeriod.Report latest = period == null ? null : period.latest();
         return latest == null ? null : latest.position().history();
     }
 
     /**
-     * Whether the value may be returned now.
+     * Whether the cache may return the value now.
      *
-     * @param now when it was asked for
-     * @param number of a report that was made before the value was looked up
-     * @param session that must have seen nothing newer, either; null for none but the reader's own
+     * @param now when the caller asked for the value
+     * @param number the number of the latest report before the look-up
+     * @param session a further session that must have seen nothing newer; null to check only the view's own
      */
     boolean holds(long now, long number, @Nullable Floors session) {
         if (period == null) {
@@ -89,7 +86,7 @@ public final class Tracked<V> {
                 && (session == null || period.shard.isCovered(session, latest));
     }
 
-    /** Whether the primary has not told in time where it stands. */
+    /** Whether the primary's latest report is older than the lease. */
     boolean isLapsed(long now) {
         TrackingPeriod.Report latest = period == null ? null : period.latest();
         return latest != null && now - latest.askedAt() >= leaseNanos;

@@ -28,11 +28,11 @@ import java.util.concurrent.atomic.LongAdder;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Reads of a view whose values may be returned again, without asking anybody, for as long as the view's promise about them
- * holds. What a near cache is made of; applications use {@code NearCache} of the module lockstep-nearcache.
+ * Reads through a view, and returns the values again without asking a server, for as long as the view's promise holds. This is the
+ * core of a near cache. Applications use {@code NearCache} of the module lockstep-nearcache instead.
  *
- * <p>Values are kept in a map that its user provides, who decides how many there is room for: it may drop any of them at any
- * time, and must not change them. Thread-safe. To be closed by its user, before or after the {@link Lockstep}.
+ * <p>The user provides the map for the values, and so decides how many are kept. The map may drop any value at any time, but must not
+ * change one. Thread-safe. The user must close this object, before or after the {@link Lockstep}.
  *
  * @param <K> key type
  * @param <V> value type
@@ -54,14 +54,14 @@ public final class TrackedReads<K, V> implements AutoCloseable {
 
     private volatile boolean closed;
 
-    /** A read that others may wait for. */
+    /** A read that other callers may wait for. */
     private record UnderWay<V>(long beganAt, CompletableFuture<@Nullable V> answer) {}
 
-    /** What is asked of a key. */
+    /** The command that reads a key. */
     private interface Question<K, V> {
         AsyncCommand<K, ?, V> of(K key);
 
-        /** The answer as it is given to callers. */
+        /** Turns the reply into the value that callers get. */
         default @Nullable V answer(@Nullable V told) {
             return told;
         }
@@ -70,11 +70,11 @@ public final class TrackedReads<K, V> implements AutoCloseable {
     /**
      * Begins to keep the values of a view's reads.
      *
-     * @param kept where the values are: by their keys, or by the bytes of a key that is an array of bytes
-     * @param lease how old a primary's last sign of life may be; a view of bounded staleness makes it no longer than its bound
-     * @param age how long a value may be returned at most after it was asked for
-     * @throws IllegalArgumentException if the view reads from the primary only: the news of a change may come later than the
-     *     answer to the write that made it, so no kept value is ever as fresh as the primary's
+     * @param kept the map for the values. Its keys are the view's keys, with a byte array wrapped in a {@link ByteBuffer}
+     * @param lease how old the primary's last sign of life may be. A view with bounded staleness limits this to its bound
+     * @param age how long after its read a value may be returned at most
+     * @throws IllegalArgumentException if the view reads only from the primary. An invalidation may arrive after the reply to the
+     *     write that caused it, so a kept value is never as fresh as the primary's
      */
     public static <K, V> TrackedReads<K, V> over(
             View<K, V> view, ConcurrentMap<Object, Tracked<V>> kept, Duration lease, Duration age) {
@@ -89,9 +89,9 @@ public final class TrackedReads<K, V> implements AutoCloseable {
     }
 
     /**
-     * As {@link #over}, for hashes: each value is a whole hash, which cannot be changed, and null if there is none.
+     * As {@link #over}, for hashes. Each value is a whole hash as an unmodifiable map, or null if the hash does not exist.
      *
-     * @throws IllegalArgumentException if the view reads from the primary only
+     * @throws IllegalArgumentException if the view reads only from the primary
      */
     public static <K, V> TrackedReads<K, Map<K, V>> overHashes(
             View<K, V> view, ConcurrentMap<Object, Tracked<Map<K, V>>> kept, Duration lease, Duration age) {
@@ -150,20 +150,20 @@ public final class TrackedReads<K, V> implements AutoCloseable {
         ageNanos = age.toNanos();
     }
 
-    /** What is kept for a key, if it may be returned now; else null. Asks nobody. */
+    /** The kept value of a key, if it may be returned now; null otherwise. Sends nothing to a server. */
     public @Nullable Tracked<V> current(K key) {
         return closed ? null : shelf.current(name(key), core.now(), null);
     }
 
-    /** As {@link #current(Object)}, for a session that may have seen more than the view: null if the value may be too old for it. */
+    /** As {@link #current(Object)}, but also null if the value may be too old for a session that has seen more than the view. */
     public @Nullable Tracked<V> current(K key, Session session) {
         return closed ? null : shelf.current(name(key), core.now(), session.floors());
     }
 
     /**
-     * Reads a key as a GET of the view would, and keeps its value if changes of it will be told. Whoever asks for a key that is
-     * being read waits for that, and asks himself only if what it brings is too old for him. The future ends within the view's
-     * timeout; do not block in its callbacks.
+     * Reads a key through the view, and keeps its value if the server will send invalidations for it. If the key is being read
+     * already, the caller waits for that read, and sends its own only if the result is too old for it. The future completes within the
+     * view's timeout. Do not block in its callbacks.
      */
     public CompletionStage<@Nullable V> read(K key) {
         return read(key, ownName(key), core.now());
@@ -183,10 +183,10 @@ public final class TrackedReads<K, V> implements AutoCloseable {
             });
         }
         if (other.beganAt - askedAt > 0) {
-            return other.answer.thenApply(value -> value); // as new as this caller wants it, kept or not
+            return other.answer.thenApply(value -> value); // that read began after this call, so it is fresh enough
         }
-        // What it is about to bring may be too old for this caller, or cannot be kept: then one of those who wait asks
-        // for all.
+        // The other read's value may be too old for this caller, or may not be kept. Then one of the waiting callers
+        // reads again for all of them.
         return other.answer
                 .handle((value, failure) -> current(key))
                 .thenCompose(brought -> brought == null
@@ -222,12 +222,12 @@ public final class TrackedReads<K, V> implements AutoCloseable {
         return read;
     }
 
-    /** Whether the key will be recognised when the server tells of its bytes. */
+    /** Whether the codec decodes the key's bytes to the same key. Otherwise its invalidations would not be recognised. */
     private boolean survivesCodec(K key, Request request) {
         return name(key).equals(readName(request.arguments().get(0)));
     }
 
-    /** Null if the codec cannot read it: the key is another reader's. */
+    /** Null if the codec cannot decode the key, which then belongs to another near cache. */
     private @Nullable Object readName(ByteBuffer key) {
         try {
             return name(codec.decodeKey(key));
@@ -236,12 +236,12 @@ public final class TrackedReads<K, V> implements AutoCloseable {
         }
     }
 
-    /** Drops what is kept for a key, and what is on its way for it. */
+    /** Drops the key's kept value, and does not keep the value of a read that is in flight. */
     public void forget(K key) {
         shelf.forget(name(key));
     }
 
-    /** Arrays do not compare by what they hold. */
+    /** Wraps an array, since arrays do not compare by content. */
     private Object name(K key) {
         return key instanceof byte[] bytes ? ByteBuffer.wrap(bytes) : key;
     }
@@ -250,17 +250,17 @@ public final class TrackedReads<K, V> implements AutoCloseable {
         return key instanceof byte[] bytes ? ByteBuffer.wrap(bytes.clone()) : key;
     }
 
-    /** Values that were dropped because a server told that they had changed, had expired, or were evicted. */
+    /** How many values were dropped because a server reported their keys as changed, expired or evicted. */
     public long changes() {
         return shelf.changed.sum();
     }
 
-    /** How many times all values of a shard were dropped: a connection was lost, a primary replaced, a server emptied. */
+    /** How often all values of a shard were dropped, because a connection was lost, a primary replaced or a server flushed. */
     public long losses() {
         return losses.sum();
     }
 
-    /** Values that were not returned because their primary had given no sign of life within the lease. */
+    /** How many values were not returned because their primary had given no sign of life within the lease. */
     public long lapses() {
         return shelf.lapsed.sum();
     }
@@ -286,7 +286,7 @@ public final class TrackedReads<K, V> implements AutoCloseable {
         }
     }
 
-    /** Keeps nothing any more. Reads go on as those of the view. */
+    /** Stops keeping values. Later reads are plain reads of the view. */
     @Override
     public void close() {
         closed = true;

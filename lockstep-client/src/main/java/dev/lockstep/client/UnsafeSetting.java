@@ -3,13 +3,12 @@ package dev.lockstep.client;
 import dev.lockstep.topology.NodeAddress;
 
 /**
- * A setting of a server with which it may tell that it holds data which it does not hold: then what Lockstep says about
- * lost writes may be wrong.
+ * A setting under which a server may claim data that it lacks. Lockstep's reports of lost writes may then be wrong.
  *
  * @param node the server
- * @param name the setting, as the server's configuration has it
- * @param value what it is set to
- * @param consequence what it leads to and what to set instead, for people
+ * @param name the setting's name in the server's configuration
+ * @param value the setting's value
+ * @param consequence a readable description of the risk, and of what to set instead
  */
 public record UnsafeSetting(NodeAddress node, String name, String value, String consequence) {
 

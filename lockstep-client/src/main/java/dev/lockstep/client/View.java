@@ -18,16 +18,16 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A policy over a deployment: from which copies to read, how long a call may take, how keys and values are encoded.
+ * A way to call a deployment: which nodes answer reads, how long a call may take, and how keys and values are encoded.
+ * A view is immutable, thread-safe and cheap, and needs no closing. Every method that changes a setting returns another view.
+ * {@link #sync()} and {@link #async()} give Lettuce's own API.
  *
- * <p>Immutable, thread-safe and cheap; every method that changes something returns another view. {@link #sync()} and {@link
- * #async()} give Lettuce's own API. Views need not be closed.
+ * <p>The calls of one thread through one view to the same keys are executed in order, even if Lockstep holds, repeats or redirects
+ * them. There are two exceptions. If you do not wait for a read that a replica answers, it may see a write that you call after it. And
+ * blocking commands keep their order only in a {@link #batch} or a {@linkplain #connection() pipeline}.
  *
- * <p>Calls that one thread makes through one view to the same keys are executed in the order they were made, also when they
- * are held, sent again or sent elsewhere; only a read that a replica answers may, if it is not awaited, see a write that was
- * called after it, and blocking commands keep their order only in a {@link #batch} or a {@linkplain #connection() pipeline}.
- * Commands that change the state of a connection (MULTI, SELECT, SUBSCRIBE, …) throw an {@link UnsupportedOperationException},
- * also from {@link #async()}. It names what to use instead.
+ * <p>Commands that change the state of a connection (MULTI, SELECT, SUBSCRIBE, …) throw an {@link UnsupportedOperationException}, even
+ * from {@link #async()}. Its message says what to use instead.
  *
  * @param <K> key type
  * @param <V> value type
@@ -46,20 +46,20 @@ public final class View<K, V> {
     }
 
     /**
-     * Lettuce's blocking API. A call ends within this view's timeout: with a result, with the server's error, or with the
-     * exception that says what became of it.
+     * Lettuce's blocking API. A call ends within this view's timeout: with a result, with the server's error, or with an exception
+     * that says whether it ran.
      */
     public RedisCommands<K, V> sync() {
         return facade().sync();
     }
 
-    /** Lettuce's asynchronous API. Its futures end within this view's timeout; do not block in their callbacks. */
+    /** Lettuce's asynchronous API. Its futures complete within this view's timeout. Do not block in their callbacks. */
     public RedisAsyncCommands<K, V> async() {
         return facade().async();
     }
 
     /**
-     * Makes many calls at once, and waits for all of them: what other clients call a pipeline.
+     * Sends many calls at once, and waits for all of them. Other clients call this a pipeline.
      *
      * <pre>{@code
      * List<Object> answers = cache.primary().batch(calls -> {
@@ -68,10 +68,10 @@ public final class View<K, V> {
      * });
      * }</pre>
      *
-     * <p>They are sent in order, each with all that this view promises, and executed one by one: it is no transaction. If
-     * {@code calls} throws an exception, none of them is sent. The futures of {@code calls} cannot be used.
+     * <p>Lockstep sends the calls in order, each with all promises of this view. A batch is no transaction: its calls run one by one.
+     * If {@code calls} throws an exception, nothing is sent. Do not use the futures that you get inside {@code calls}.
      *
-     * @return the answers in the order of the calls; for one that failed, its exception
+     * @return the replies in the order of the calls, with an exception in the place of each call that failed
      */
     public List<@Nullable Object> batch(Consumer<RedisAsyncCommands<K, V>> calls) {
         Batch batch = new Batch(core.path(policy, codec), core.newQueue());
@@ -80,11 +80,11 @@ public final class View<K, V> {
     }
 
     /**
-     * Lettuce's connection over this view, for frameworks that build on one; it also has the reactive API. Each call gives
-     * another one. Closing it, or setting its timeout, changes nothing that others use.
+     * A new Lettuce connection over this view, for frameworks that need one and for the reactive API. Closing it or setting its
+     * timeout does not affect other users of the view.
      *
-     * <p>{@code setAutoFlushCommands(false)} makes it a pipeline: as in a {@link #batch}, no call then overtakes another one to the same
-     * keys, not even a blocking one. Calls do not wait for {@code flushCommands()}.
+     * <p>{@code setAutoFlushCommands(false)} makes it a pipeline. As in a {@link #batch}, no call then overtakes another one to the
+     * same keys, not even a blocking one. Calls do not wait for {@code flushCommands()}.
      */
     public StatefulRedisConnection<K, V> connection() {
         Facade<K, V> own = make(false);
@@ -92,27 +92,27 @@ public final class View<K, V> {
         return own;
     }
 
-    /** The same view with another freshness of reads. */
+    /** The same view with another consistency for its reads. */
     public View<K, V> reading(Consistency consistency) {
         return new View<>(core, policy.reading(consistency.freshness), codec);
     }
 
-    /** The same view with another timeout for its calls, waiting out a failover included; kept to within some 5 ms. */
+    /** The same view with another timeout, which includes the wait for a failover. It is accurate to about 5 ms. */
     public View<K, V> within(Duration timeout) {
         return new View<>(core, policy.within(timeout), codec);
     }
 
-    /** The same view with another durability of writes: a write returns only once so many replicas hold it. */
+    /** The same view with another durability: a write returns only once enough replicas hold it. */
     public View<K, V> writing(Durability durability) {
         return new View<>(core, policy.writing(durability.confirmation), codec);
     }
 
-    /** The same view with another way to deal with acknowledged writes that a failover took back. */
+    /** The same view with another policy for acknowledged writes that a failover took back. */
     public View<K, V> repairing(RepairPolicy choice) {
         return new View<>(core, policy.repairing(choice), codec);
     }
 
-    /** The same view, which fails its next read, or only reports, when a failover took back what its session had seen. */
+    /** The same view with another reaction when a failover has taken back what its session had seen. */
     public View<K, V> onRollback(OnRollback choice) {
         return new View<>(core, policy.onRollback(choice), codec);
     }
@@ -128,8 +128,8 @@ public final class View<K, V> {
     }
 
     /**
-     * A connection to the primary for one caller, as {@link Lockstep#exclusive()}, with this view's types, timeout, session
-     * and durability: a transaction returns from its EXEC once so many replicas hold it.
+     * As {@link Lockstep#exclusive()}, with this view's types, timeout, session and durability. EXEC returns once enough replicas hold
+     * the transaction.
      */
     public Exclusive<K, V> exclusive() {
         if (core.routes.sharded()) {
@@ -140,7 +140,7 @@ public final class View<K, V> {
         return new Exclusive<>(core, codec, policy, -1);
     }
 
-    /** As {@link #exclusive()}, to the primary that owns {@code key}: what a Redis Cluster needs. */
+    /** As {@link #exclusive()}, to the primary that owns {@code key}. A Redis Cluster needs this form. */
     public Exclusive<K, V> exclusive(K key) {
         return new Exclusive<>(core, codec, policy, core.slotOf(codec, key));
     }
@@ -160,7 +160,7 @@ public final class View<K, V> {
     private Facade<K, V> facade() {
         Facade<K, V> known = facade;
         if (known == null) {
-            // Two threads may both make one; they are alike, and one of them is kept.
+            // Two threads may each make a facade. That is harmless, since both are alike.
             known = make(true);
             facade = known;
         }

@@ -17,13 +17,12 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 
 /**
- * Sends commands to the primary of their key, and says of each answer in which history of Redis it was given. What a cache is
- * made of that must not believe a server which has lost writes; applications rather use the {@link View}.
+ * Sends commands to the primary of their key, and reports the replication history in which each was executed. This is for caches that
+ * must not trust a server that has lost writes. Applications use a {@link View} instead.
  *
- * <p>Calls are those of the view, with its time, session and durability: they wait out a failover, and then name the history of
- * the new primary; they follow a slot to another shard, and then name the history of that; they fail with the same exceptions.
- * But for one thing: while a slot is on its way, a key that is not at its old shard is not looked for at the new one, as {@link
- * Testimony#slotMoves} says.
+ * <p>The calls have the view's timeout, session and durability, and fail with the same exceptions. After a failover they name the new
+ * primary's history, and after a slot move the new shard's. Unlike a view, a witness does not look for a key on the importing shard
+ * while its slot is moving: see {@link Testimony#slotMoves}.
  *
  * <p>Thread-safe, and cheap once made. Needs no closing.
  *
@@ -40,33 +39,33 @@ public final class Witness<K, V> {
         this.path = path;
     }
 
-    /** A witness of a view's calls. It asks the primary, wherever the view reads. */
+    /** A witness with the view's settings. It always asks the primary, even if the view reads from replicas. */
     public static <K, V> Witness<K, V> over(View<K, V> view) {
         ClientCore core = view.core();
         return new Witness<>(core.routes, core.path(view.policy().reading(Freshness.PRIMARY), view.codec()));
     }
 
     /**
-     * Sends a command, and believes what its connection has said of its history.
+     * Sends a command, and trusts the history that the primary last reported on the connection. This usually costs no extra command.
      *
-     * <p>A node may be demoted and promoted again, with older data, without losing a connection. So {@code age} has to be shorter
-     * than that takes. As a rule this costs nothing beside the command.
+     * <p>A node may be demoted and promoted again, with older data, and keep its connections. So {@code age} must be shorter than that
+     * takes.
      *
-     * @param command on one key, or on keys of one slot; to be sent once
-     * @param age how long ago the primary may have been asked, at most, when the answer comes. If that is longer ago, it is
-     *     asked behind the command
-     * @return ends within the view's timeout; do not block in its callbacks
+     * @param command a command on one key, or on keys of one slot. Do not send it twice
+     * @param age how old the primary's last report may be when the reply arrives. If it is older, Lockstep asks again after the
+     *     command
+     * @return a future that completes within the view's timeout. Do not block in its callbacks
      */
     public <T> CompletionStage<Testimony<T>> believed(Command<K, V, T> command, Duration age) {
         return send(new Witnessed<>(command, age.toNanos()));
     }
 
     /**
-     * Sends a command, and an {@code INFO replication} behind it: the history is that in which it was executed, whatever has
+     * Sends a command, followed by an {@code INFO replication}. This proves in which history the command was executed, whatever has
      * happened to the node. Commands that are sent together share the INFO.
      *
-     * @param command on one key, or on keys of one slot; to be sent once
-     * @return ends within the view's timeout; do not block in its callbacks
+     * @param command a command on one key, or on keys of one slot. Do not send it twice
+     * @return a future that completes within the view's timeout. Do not block in its callbacks
      */
     public <T> CompletionStage<Testimony<T>> proven(Command<K, V, T> command) {
         return send(new Witnessed<>(command, 0));

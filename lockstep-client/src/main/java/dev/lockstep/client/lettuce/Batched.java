@@ -17,15 +17,9 @@ import java.lang.invoke.VarHandle;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/**
- * One command of a batch. It has no future of its own: its caller waits for all of them at once.
- *
- * @param <K> key type
- * @param <V> value type
- * @param <T> result type
- */
+/** One command of a batch. It has no future of its own, since the caller waits for the whole batch. */
 public final class Batched<K, V, T> implements RedisCommand<K, V, T>, Waited {
-    /* No CommandWrapper: nobody else holds the command within, and being told twice of each end takes its time. */
+    /* This is no CommandWrapper: nothing else holds the inner command, and completing both would cost time. */
 
     private static final VarHandle TOLD;
 
@@ -43,7 +37,7 @@ public final class Batched<K, V, T> implements RedisCommand<K, V, T>, Waited {
     private volatile boolean cancelled;
     private volatile @Nullable Throwable failure;
 
-    /** @param ended run once when it has ended, however it did */
+    /** @param ended runs once when the command has ended, in whatever way */
     public Batched(RedisCommand<K, V, T> command, Runnable ended) {
         this.command = command;
         this.ended = ended;
@@ -117,12 +111,12 @@ public final class Batched<K, V, T> implements RedisCommand<K, V, T>, Waited {
         command.encode(buffer);
     }
 
-    /** Why there is no reply; null if there is one. To be asked when it has ended. */
+    /** Why the command has no reply; null if it has one. Valid once the command has ended. */
     public @Nullable Throwable failure() {
         return failure;
     }
 
-    /** Lettuce's typed API, which only takes down what is called. */
+    /** Lettuce's typed API, which only collects the commands and sends nothing. */
     public static final class Commands<K, V> extends RedisAsyncCommandsImpl<K, V> {
 
         private static final AsyncCommand<?, ?, ?> LATER = later();
@@ -143,7 +137,7 @@ public final class Batched<K, V, T> implements RedisCommand<K, V, T>, Waited {
         }
 
         @Override
-        @SuppressWarnings("unchecked") // nobody can take a value from it
+        @SuppressWarnings("unchecked") // the future has failed, so it never gives a value
         public <T> AsyncCommand<K, V, T> dispatch(RedisCommand<K, V, T> command) {
             taker.accept(command);
             return (AsyncCommand<K, V, T>) LATER;

@@ -5,33 +5,30 @@ import java.net.SocketAddress;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
-/** Where the commands of a {@link Facade} go. Called on the caller's thread; must not block. */
+/** Takes the commands of a {@link Facade}. Runs on the caller's thread, and must not block. */
 @FunctionalInterface
 public interface Dispatcher {
 
     /**
-     * Why a command's future fails at once; null if it does not. Asked before Lettuce keeps any state of it, such as a MULTI. An
-     * exception that is thrown here reaches the caller.
+     * The exception that fails the command's future at once; null to accept the command. The facade asks before Lettuce notes any
+     * state, such as a MULTI. An exception that this method throws reaches the caller.
      */
     default @Nullable RuntimeException refusal(RedisCommand<?, ?, ?> command) {
         return null;
     }
 
-    /** Takes a command over; its future is completed later, exactly once. An exception fails it at once. */
+    /** Takes the command, and later completes it exactly once. If this method throws, the command fails at once. */
     void dispatch(RedisCommand<?, ?, ?> command);
 
-    /**
-     * Whom a user's tracing is told as the other side of every command; a command is traced before it is known which node will
-     * answer it. Null for no traces.
-     */
+    /** The remote endpoint of every span, since a span begins before the node is chosen. Null for no spans. */
     default @Nullable SocketAddress peer() {
         return null;
     }
 
-    /** Later calls end within this time. */
+    /** Sets the timeout of later calls. */
     default void timeout(Duration timeout) {}
 
-    /** Whether later calls form a pipeline, in which none overtakes another. */
+    /** Sets whether later calls form a pipeline, in which no call overtakes another. */
     default void pipeline(boolean on) {}
 
     /** False once no call can succeed any more, so that a pool replaces the connection. */
@@ -39,6 +36,6 @@ public interface Dispatcher {
         return true;
     }
 
-    /** Releases what belongs to this facade alone; a view over shared connections has nothing to release. */
+    /** Releases what belongs to this facade alone. Shared connections stay open. */
     default void close() {}
 }

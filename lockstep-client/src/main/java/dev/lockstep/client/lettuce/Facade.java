@@ -20,14 +20,9 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Lettuce's typed API (about 500 methods, sync and async) over a {@link Dispatcher} instead of a socket.
- *
- * @param <K> key type
- * @param <V> value type
- */
+/** Lettuce's typed API (about 500 methods, sync and async) over a {@link Dispatcher} instead of a socket. */
 public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implements StatefulRedisConnection<K, V> {
-    /* Lettuce's pools see only the interfaces that the class itself names. */
+    /* The "implements" is needed, since Lettuce's pools see only the interfaces that the class itself names. */
 
     private static final long BACKSTOP_MILLIS = 1000;
     private static final Duration FOR_EVER = Duration.ofDays(3650);
@@ -35,7 +30,7 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
     private final Dispatcher dispatcher;
 
     /**
-     * A facade whose options are set, since the first synchronous call reads them.
+     * Makes a facade and sets its options, which the first synchronous call reads.
      *
      * @param timeout within which the dispatcher ends each call
      */
@@ -56,7 +51,7 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
         this.dispatcher = dispatcher;
     }
 
-    /** The synchronous API waits a little longer than a call takes, since the call's own exception says more. */
+    /** The synchronous API waits a little longer than the call's timeout, since the call's own exception says more. */
     private TimeoutOptions backstop() {
         return TimeoutOptions.builder()
                 .timeoutSource(new TimeoutOptions.TimeoutSource() {
@@ -94,7 +89,7 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
                 new WaitedCommand.Commands<>(this, getCodec()), RedisCommands.class, RedisClusterCommands.class);
     }
 
-    /** Lettuce would take other threads' commands into a MULTI as soon as it sees one: it must not see one to be refused. */
+    /** Refuses before Lettuce sees the command. Once Lettuce has seen a MULTI, it adds other threads' commands to it. */
     @Override
     public <T> RedisCommand<K, V, T> dispatch(RedisCommand<K, V, T> command) {
         RuntimeException refusal = dispatcher.refusal(command);
@@ -112,7 +107,7 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
         return dispatched;
     }
 
-    /** Passes every command on, one by one; flushing is the dispatcher's business. */
+    /** Passes each command to the dispatcher, which decides when to flush. */
     private record Writer(
             Dispatcher dispatcher,
             ClientResources resources,

@@ -30,17 +30,14 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A connection for messages that remembers which shard channels its user wants. A node ends the subscriptions of a slot that
- * it gives away, and Lettuce would take that for the user's wish.
- *
- * @param <K> channel type
- * @param <V> message type
+ * A Pub/Sub connection that remembers which shard channels the application wants. A node ends the subscriptions of a slot that it
+ * gives away, and Lettuce would treat that as if the application had unsubscribed.
  */
 public final class FollowingPubSub<K, V> extends StatefulRedisPubSubConnectionImpl<K, V>
         implements StatefulRedisPubSubConnection<K, V> {
-    /* Lettuce's pools see only the interfaces that the class itself names. */
+    /* The "implements" is needed, since Lettuce's pools see only the interfaces that the class itself names. */
 
-    /** What the channels of a server's news of its own keys begin with. */
+    /** The prefix of the channels of keyspace notifications. */
     private static final byte[] KEY_EVENTS = "__key".getBytes(StandardCharsets.US_ASCII);
 
     private final Set<ByteBuffer> wanted = ConcurrentHashMap.newKeySet();
@@ -66,18 +63,18 @@ public final class FollowingPubSub<K, V> extends StatefulRedisPubSubConnectionIm
         hub.remove(listener);
     }
 
-    /** Has a limit, since the owner of the event loop may have ended it. */
+    /** Has a time limit, since the event loop's owner may have shut it down. */
     @Override
     public CompletableFuture<Void> closeAsync() {
         return super.closeAsync().copy().completeOnTimeout(null, 2, TimeUnit.SECONDS);
     }
 
-    /** Has a user's tracing told of the subscriptions; {@code spans} name the node that it follows at that moment. */
+    /** Traces the connection's commands. The supplied spans name the node that the connection follows at that moment. */
     void trace(Supplier<@Nullable Spans> spans) {
         this.spans = spans;
     }
 
-    /** Asks for a sign of life, of which a user's tracing and metrics hear nothing. */
+    /** Sends a PING that the application's tracing and metrics do not see. */
     public Future<String> ping() {
         AsyncCommand<K, V, String> ping =
                 new AsyncCommand<>(new Command<>(OwnQuestion.PING, new StatusOutput<>(codec)));
@@ -85,17 +82,17 @@ public final class FollowingPubSub<K, V> extends StatefulRedisPubSubConnectionIm
         return ping;
     }
 
-    /** Has {@code hook} run, on the caller's thread, when its user wants other events of keys than before. */
+    /** Runs the hook on the caller's thread whenever the application changes its subscriptions to keyspace notifications. */
     public void onKeyEvents(Runnable hook) {
         onKeyEvents = hook;
     }
 
-    /** Whether its user wants events of keys, which each primary of a Redis Cluster tells only of its own. */
+    /** Whether the application wants keyspace notifications. In a Redis Cluster, each primary sends only those of its own keys. */
     public boolean wantsKeyEvents() {
         return !eventChannels.isEmpty() || !eventPatterns.isEmpty();
     }
 
-    /** Makes another connection hear the same events of keys for this one, and no others. */
+    /** Subscribes the other connection to exactly this one's keyspace notifications, and passes them to this one's listeners. */
     public CompletableFuture<Void> hearBy(FollowingPubSub<K, V> other) {
         if (other.hub.isEmpty()) {
             other.addListener(hub);
@@ -105,7 +102,7 @@ public final class FollowingPubSub<K, V> extends StatefulRedisPubSubConnectionIm
                 exchange(other.eventPatterns, eventPatterns, other.async()::psubscribe, other.async()::punsubscribe));
     }
 
-    /** Subscribes what is wanted and not there, and ends what is there and not wanted. */
+    /** Subscribes to what is wanted but missing, and unsubscribes from what is no longer wanted. */
     private CompletableFuture<Void> exchange(
             Set<ByteBuffer> there,
             Set<ByteBuffer> wanted,
@@ -114,7 +111,7 @@ public final class FollowingPubSub<K, V> extends StatefulRedisPubSubConnectionIm
         return CompletableFuture.allOf(forEachBut(there, wanted, begin), forEachBut(wanted, there, end));
     }
 
-    @SuppressWarnings("unchecked") // arrays of keys for methods with a variable number of them
+    @SuppressWarnings("unchecked") // a generic array for varargs
     private CompletableFuture<Void> forEachBut(
             Set<ByteBuffer> others, Set<ByteBuffer> names, Function<K[], RedisFuture<Void>> call) {
         return CompletableFuture.allOf(Set.copyOf(names).stream()
@@ -124,7 +121,7 @@ public final class FollowingPubSub<K, V> extends StatefulRedisPubSubConnectionIm
                 .toArray(CompletableFuture<?>[]::new));
     }
 
-    /** Has {@code hook} run when a node ends the subscription of a shard channel although its user wants some. */
+    /** Runs the hook when a node ends the subscription of a shard channel while the application still wants shard channels. */
     public void onLossOfShardChannels(Runnable hook) {
         addListener(new RedisPubSubAdapter<>() {
             @Override
@@ -179,7 +176,7 @@ public final class FollowingPubSub<K, V> extends StatefulRedisPubSubConnectionIm
     }
 
     @Override
-    @SuppressWarnings("unchecked") // an array of keys for a method with a variable number of them
+    @SuppressWarnings("unchecked") // a generic array for varargs
     protected List<RedisFuture<Void>> resubscribe() {
         List<RedisFuture<Void>> all = new ArrayList<>(super.resubscribe());
         for (ByteBuffer channel : wanted) {

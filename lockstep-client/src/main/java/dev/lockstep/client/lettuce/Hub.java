@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 
-/** Tells several listeners what several connections hear, one thing after the other. Thread-safe. */
+/** Passes the messages of several connections to several listeners, one message at a time. Thread-safe. */
 final class Hub<K, V> implements RedisPubSubListener<K, V> {
 
     private final List<RedisPubSubListener<K, V>> listeners = new CopyOnWriteArrayList<>();

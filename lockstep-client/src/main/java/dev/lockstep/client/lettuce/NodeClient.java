@@ -12,11 +12,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
 
-/**
- * The opener of connections to single nodes, each of which lives once: from its handshake to its loss.
- *
- * <p>Thread-safe. The owner closes it after the last connection.
- */
+/** Opens connections to single nodes. They never reconnect. Thread-safe; its owner closes it after the last connection. */
 public final class NodeClient implements AutoCloseable {
 
     private final Client client;
@@ -31,7 +27,7 @@ public final class NodeClient implements AutoCloseable {
         client.setOptions(options);
     }
 
-    /** Connects and authenticates; fails with Lettuce's exception when that is not possible in the URI's timeout. */
+    /** Connects and authenticates. Fails with Lettuce's exception if that is not possible within the URI's timeout. */
     public CompletionStage<NodeConnection> connect(RedisURI uri) {
         return client.connectAsync(ByteArrayCodec.INSTANCE, uri).thenApply(NodeClient::connection);
     }
@@ -40,7 +36,7 @@ public final class NodeClient implements AutoCloseable {
         return (NodeConnection) connection;
     }
 
-    /** Closes what is still open, without waiting for answers. */
+    /** Closes the remaining connections without waiting for replies. */
     public CompletableFuture<Void> closeAsync() {
         return client.shutdownAsync(0, 1, TimeUnit.SECONDS);
     }
@@ -50,7 +46,7 @@ public final class NodeClient implements AutoCloseable {
         closeAsync().join();
     }
 
-    /** Traces are made elsewhere: see {@link Spans}. */
+    /** Makes no spans, since {@link Spans} does that. */
     private static final class Client extends LentClient {
 
         Client(ClientResources resources) {

@@ -17,10 +17,9 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One socket to one node. Commands are handed to it ready made, whatever their codec.
+ * One socket to one node. It takes finished commands, whatever their codec. {@link Connection} says which thread may call what.
  *
- * <p>Everything but {@link #drop()} and {@link #eventLoop()} is confined to the event loop. When the socket is
- * lost, the loss hook runs first, then Lettuce fails the unanswered commands in order.
+ * <p>When the socket is lost, the loss hook runs first. Lettuce then fails the unanswered commands in order.
  */
 public final class NodeConnection extends StatefulRedisConnectionImpl<byte[], byte[]> implements Connection {
 
@@ -39,7 +38,7 @@ public final class NodeConnection extends StatefulRedisConnectionImpl<byte[], by
         this.writer = writer;
     }
 
-    /** The event loop of the socket; known once connected, and for good. */
+    /** The socket's event loop. It is known once the socket is connected, and never changes. */
     public EventLoop eventLoop() {
         EventLoop known = eventLoop;
         if (known == null) {
@@ -83,7 +82,7 @@ public final class NodeConnection extends StatefulRedisConnectionImpl<byte[], by
         addListener(listener);
     }
 
-    /** The keys behind the word "invalidate"; null if it is not keys that follow. */
+    /** The keys of an invalidation message; null if the message has no list of keys. */
     private static @Nullable List<ByteBuffer> keysIn(List<?> content) {
         if (content.size() != 2 || !(content.get(1) instanceof List<?> named)) {
             return null;
@@ -109,12 +108,12 @@ public final class NodeConnection extends StatefulRedisConnectionImpl<byte[], by
     }
 
     /**
-     * As {@link #writeTogether(List, int)}, without a hint how long they are.
+     * As {@link #writeTogether(List, int)}, without an estimate of the length.
      *
-     * @deprecated say how many bytes they take
+     * @deprecated pass the number of bytes that the commands take
      */
     @Deprecated
-    @SuppressWarnings("InlineMeSuggester") // nobody outside has callers to rewrite
+    @SuppressWarnings("InlineMeSuggester") // there are no outside callers to rewrite
     public void writeTogether(List<? extends RedisCommand<?, ?, ?>> commands) {
         writeTogether(List.copyOf(commands), 0);
     }
@@ -129,7 +128,7 @@ public final class NodeConnection extends StatefulRedisConnectionImpl<byte[], by
         closeAsync();
     }
 
-    /** Closes the socket once; Lettuce itself would warn of a second time, though its client closes all at its end. */
+    /** Closes the socket only once. Lettuce's client closes all connections at its shutdown, and would warn of a second close. */
     @Override
     public synchronized CompletableFuture<Void> closeAsync() {
         if (closing == null) {

@@ -23,12 +23,12 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/** The write end of one node connection, which also tells the event loop that it runs on. */
+/** The writing end of one node connection. It also knows the connection's event loop. */
 final class NodeWriter implements RedisChannelWriter {
-    /* Lettuce sends AUTH by itself when a provider gives new credentials. Between MULTI and EXEC a server would queue it, and
-     * its answer would stand among those of the transaction, so it waits. */
+    /* Lettuce sends AUTH by itself when a provider gives new credentials. Between MULTI and EXEC the server would queue the AUTH, and
+     * put its reply among those of the transaction. So the writer delays it until the transaction has ended. */
 
-    /** Releases of Lettuce before 7 let nobody make the endpoint, so its field cannot be had by being one. */
+    /** The endpoint's channel. A subclass could read that field, but Lettuce before 7 does not let us create the endpoint. */
     private static final VarHandle CHANNEL;
 
     static {
@@ -40,7 +40,7 @@ final class NodeWriter implements RedisChannelWriter {
         }
     }
 
-    /** For a question of the client's own, whose length nobody counts. */
+    /** Extra bytes for the client's own commands, which the estimated length leaves out. */
     private static final int ROOM_FOR_OWN = 256;
 
     private final DefaultEndpoint endpoint;
@@ -82,7 +82,7 @@ final class NodeWriter implements RedisChannelWriter {
 
     private void authenticate(RedisCommand<?, ?, ?> auth) {
         if (inTransaction) {
-            waitingAuth = auth; // in the place of an older one
+            waitingAuth = auth; // replaces an older one
         } else {
             endpoint.write(auth);
         }
@@ -94,10 +94,10 @@ final class NodeWriter implements RedisChannelWriter {
     }
 
     /**
-     * Writes the commands as one message, not flushed.
+     * Writes the commands as one message, without a flush.
      *
      * @param length about how many bytes they take
-     * @param onFailure run if they could not be written; none of the commands is told
+     * @param onFailure runs if the write fails. The commands are not completed then
      */
     void writeTogether(List<? extends RedisCommand<?, ?, ?>> commands, int length, Runnable onFailure) {
         Channel channel = channel();
@@ -117,28 +117,27 @@ final class NodeWriter implements RedisChannelWriter {
     }
 
     /**
-     * Does what Lettuce's handler and encoder do with a list of commands. They make a set of them, and a listener for each, which
-     * takes most of the event loop's time for a write.
+     * Does the work of Lettuce's handler and encoder for a list of commands. Those two would make a set of the commands and a listener
+     * for each, which takes most of the event loop's time for a write.
      */
     private static ChannelFuture writePastLettuce(
             Channel channel, List<? extends RedisCommand<?, ?, ?>> commands, int length) {
         ChannelHandlerContext encoder = channel.pipeline().context(CommandEncoder.class);
         CommandHandler handler = channel.pipeline().get(CommandHandler.class);
         if (encoder == null || handler == null) {
-            return channel.write(commands); // it is being closed: Lettuce knows what to say
+            return channel.write(commands); // the channel is closing, and Lettuce reports that
         }
         ByteBuf message;
         try {
             message = channel.alloc().ioBuffer(length + ROOM_FOR_OWN);
-        } catch (OutOfMemoryError e) { // Netty's own bound for buffers outside the heap
+        } catch (OutOfMemoryError e) { // Netty's own limit for direct buffers
             return channel.newFailedFuture(e);
         }
         for (int i = 0; i < commands.size(); i++) {
             commands.get(i).encode(message);
         }
         ChannelPromise written = channel.newPromise();
-        // Not before: what Lettuce itself has written ahead of it, such as AUTH, is not there before it is sent,
-        // either.
+        // Add the commands only after the write, as Lettuce does. Otherwise they would get ahead of an earlier AUTH.
         written.addListener(sent -> {
             if (sent.isSuccess()) {
                 handler.getStack().addAll(commands);
@@ -154,7 +153,7 @@ final class NodeWriter implements RedisChannelWriter {
         }
     }
 
-    /** Has {@code hook} run on the event loop whenever bytes arrive. */
+    /** Runs the hook on the event loop whenever bytes arrive. */
     void onRead(Runnable hook) {
         Channel channel = channel();
         if (channel != null) {

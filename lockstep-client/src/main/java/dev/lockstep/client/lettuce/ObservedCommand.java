@@ -9,22 +9,18 @@ import java.nio.charset.StandardCharsets;
 import java.util.function.Consumer;
 
 /**
- * A command whose sender decides when and how its caller learns that it is complete, and whose failure with the socket is
- * not told to its caller: whoever sent it does that, and says more.
- *
- * @param <K> key type
- * @param <V> value type
- * @param <T> result type
+ * A command whose sender decides when and how the caller sees it complete. If the socket fails, only the sender learns of that, and
+ * gives the caller a more precise exception.
  */
 public final class ObservedCommand<K, V, T> extends CommandWrapper<K, V, T> {
 
-    /** Who sent it. Called on the event loop. */
+    /** The sender of the command. Runs on the event loop. */
     public interface Sender {
 
-        /** The reply is there; {@link #deliver} gives it to the caller, now or later. */
+        /** The reply has arrived. The sender gives it to the caller with {@link #deliver}, now or later. */
         void answered(ObservedCommand<?, ?, ?> reply);
 
-        /** It did not get as far as the socket, or the socket is lost. */
+        /** The command did not reach the socket, or the socket is lost. */
         void failed(Throwable why);
     }
 
@@ -37,7 +33,7 @@ public final class ObservedCommand<K, V, T> extends CommandWrapper<K, V, T> {
     }
 
     /**
-     * As with a {@link Sender} that does not want to know of failures.
+     * As the other constructor, with a {@link Sender} that ignores failures.
      *
      * @deprecated use a {@link Sender}
      */
@@ -59,7 +55,7 @@ public final class ObservedCommand<K, V, T> extends CommandWrapper<K, V, T> {
         return reply;
     }
 
-    /** What is decoded does not reach the caller's codec yet: its failure must be told at its place. */
+    /** Records the reply and keeps it from the caller's codec, so that {@link #deliver} can report a codec's failure in its place. */
     @Override
     @SuppressWarnings("unchecked")
     public CommandOutput<K, V, T> getOutput() {

@@ -4,7 +4,7 @@ import io.lettuce.core.metrics.CommandLatencyRecorder;
 import io.lettuce.core.protocol.ProtocolKeyword;
 import java.net.SocketAddress;
 
-/** Tells a user's recorder of the application's commands, and leaves out how long our own questions took. */
+/** Passes the latencies of the application's commands to its recorder, and leaves out those of the client's own commands. */
 record OfApplication(CommandLatencyRecorder recorder) implements CommandLatencyRecorder {
 
     @Override

@@ -3,12 +3,12 @@ package dev.lockstep.client.lettuce;
 import io.lettuce.core.protocol.ProtocolKeyword;
 import java.nio.charset.StandardCharsets;
 
-/** The types by which what the client asks on its own behalf is told from the application's commands. */
+/** The command types that distinguish the client's own commands from the application's. */
 @SuppressWarnings("deprecation") // every enum has a name()
 public enum OwnQuestion implements ProtocolKeyword {
-    /** Whatever is asked of a node; it is never sent. */
+    /** Stands for any of the client's own commands to a node. This name is never sent. */
     OWN,
-    /** Sent as it is named, since Lettuce lets connections that listen send few others. */
+    /** Sent under this name, since Lettuce allows few other commands on a subscribed connection. */
     PING;
 
     @Override

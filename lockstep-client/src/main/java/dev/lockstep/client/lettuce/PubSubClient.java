@@ -14,14 +14,10 @@ import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
-/**
- * The opener of connections for messages, which reconnect by themselves.
- *
- * <p>Thread-safe.
- */
+/** Opens Pub/Sub connections, which reconnect by themselves. Thread-safe. */
 public final class PubSubClient implements AutoCloseable {
 
-    /** Lettuce's own grows to 30 s, in which messages would be lost though the servers are back. */
+    /** Lettuce's default delay grows to 30 s, during which messages would be lost although the servers are back. */
     private static final Delay RECONNECT =
             Delay.exponential(Duration.ZERO, Duration.ofMillis(500), 2, TimeUnit.MILLISECONDS);
 
@@ -34,7 +30,7 @@ public final class PubSubClient implements AutoCloseable {
         client.setOptions(options);
     }
 
-    /** Connects; blocks until that is done or has failed. The URI is read again at each reconnect. */
+    /** Connects, and blocks until that has succeeded or failed. Lettuce reads the URI again at each reconnect. */
     public <K, V> FollowingPubSub<K, V> connect(RedisCodec<K, V> codec, RedisURI uri) {
         return traced((FollowingPubSub<K, V>) client.connectPubSub(codec, uri), uri);
     }

@@ -13,10 +13,10 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A reply taken down as it is decoded, to be played into the caller's own output once it is known to be whole and valid.
+ * Records a reply while Lettuce decodes it. The client replays it into the caller's output once it is complete and valid.
  *
- * <p>Without it a connection that breaks in the middle of an array leaves its first elements in the caller's output, and
- * the retry adds them again.
+ * <p>Otherwise a connection that breaks in the middle of an array would leave the first elements in the caller's output, and the retry
+ * would add them again.
  */
 public final class Recording extends CommandOutput<byte[], byte[], Void> {
 
@@ -62,7 +62,7 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
         }
     }
 
-    /** The same, whatever {@code target} makes of it: told each of its failures, and goes on behind that. */
+    /** The same, but passes each exception of {@code target} to {@code failed}, and continues. */
     void replay(CommandOutput<?, ?, ?> target, Consumer<Throwable> failed) {
         for (Event event : events) {
             try {
@@ -73,7 +73,7 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
         }
     }
 
-    /** The end of a call whose output or codec has thrown {@code cause}. */
+    /** The exception for a call whose output or codec has thrown {@code cause}. */
     public static DecoderException unreadable(ProtocolKeyword command, Throwable cause) {
         String why = cause instanceof UnsupportedOperationException
                 ? "its output cannot take it. Give an output for this type of reply, such as an IntegerOutput for a number"
@@ -81,16 +81,16 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
         return new DecoderException("The reply to " + command + " arrived, but " + why, cause);
     }
 
-    /** Whether an EXEC was answered so that nothing was executed. */
+    /** Whether this reply to an EXEC says that the server executed nothing. */
     public boolean isDiscarded() {
         MultiOutput<byte[], byte[]> probe = new MultiOutput<>(ByteArrayCodec.INSTANCE);
         if (!events.isEmpty()) {
-            events.get(0).play(probe); // what follows are the replies of the commands
+            events.get(0).play(probe); // the later events are the replies of the commands
         }
         return probe.get().wasDiscarded();
     }
 
-    /** The same recording with another first string. */
+    /** A copy of this recording with its first string replaced. */
     public Recording withFirst(String text) {
         Recording changed = new Recording();
         boolean done = false;
@@ -102,7 +102,7 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
         return changed;
     }
 
-    /** Takes over what another recording holds. */
+    /** Appends the content of another recording. */
     public void take(Recording other) {
         events.addAll(other.events);
         substance = other.substance;
@@ -123,7 +123,7 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
         return strings;
     }
 
-    /** The integers and booleans, in order. */
+    /** The integers, in order. */
     public List<Long> numbers() {
         List<Long> numbers = new ArrayList<>();
         for (Event event : events) {
@@ -134,12 +134,12 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
         return numbers;
     }
 
-    /** Whether nothing in it shows that the key exists: only nils, zeros, empty strings, empty lists, or an error. */
+    /** Whether nothing in the reply shows that the key exists: it has only nils, zeros, empty strings, empty lists, or an error. */
     public boolean isBare() {
         return !substance || hasError();
     }
 
-    /** Whether its first string is this one. */
+    /** Whether the reply's first string equals the text. */
     public boolean startsWith(String text) {
         List<@Nullable ByteBuffer> strings = strings();
         ByteBuffer first = strings.isEmpty() ? null : strings.get(0);
@@ -150,7 +150,7 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
                         .equals(text);
     }
 
-    /** Whether a string is missing in it. */
+    /** Whether the reply has a nil in the place of a string. */
     public boolean hasGap() {
         return gap;
     }
@@ -183,7 +183,7 @@ public final class Recording extends CommandOutput<byte[], byte[], Void> {
 
     @Override
     public void set(long integer) {
-        substance |= integer != 0 && integer != -2; // -2: TTL and its like, of a key that does not exist
+        substance |= integer != 0 && integer != -2; // -2 is the TTL of a missing key
         events.add(new Whole(integer));
     }
 

@@ -12,12 +12,12 @@ import java.net.SocketAddress;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The application's commands as a user's {@link Tracing} sees them: a span for each call, from when it is made until its
- * caller has the answer, however often and to whomever it is sent meanwhile.
+ * Reports the application's commands to its {@link Tracing}. Each call has one span, which lasts until the caller has the reply,
+ * however often and wherever the client sends the call.
  */
 final class Spans {
-    /* Lettuce makes its spans when it writes to a socket. There our commands are attempts, of which a call may need several,
-     * and they are written many at a time, which Lettuce does not trace. */
+    /* Lettuce makes its spans when it writes to a socket. That does not work here: a call may need several attempts, and the client
+     * writes many attempts at once, which Lettuce does not trace. */
 
     private final Tracing tracing;
     private final Tracing.Endpoint peer;
@@ -27,19 +27,15 @@ final class Spans {
         this.peer = tracing.createEndpoint(peer);
     }
 
-    /**
-     * Null if nobody traces.
-     *
-     * @param peer whom the spans name as the other side; null for no spans
-     */
+    /** Null if tracing is off, or if there is no peer for the spans to name as their remote endpoint. */
     static @Nullable Spans of(ClientResources resources, @Nullable SocketAddress peer) {
         return resources.tracing().isEnabled() && peer != null ? new Spans(resources.tracing(), peer) : null;
     }
 
-    /** Begins the span of a command, which ends with it. */
+    /** Begins the command's span, which ends when the command does. */
     void begin(RedisCommand<?, ?, ?> command) {
         if (!(command instanceof CompleteableCommand<?>)) {
-            return; // nobody would hear of its end
+            return; // the span would never end
         }
         @Nullable TraceContextProvider caller = CommandWrapper.unwrap(command, TraceContextProvider.class);
         TraceContext context = (caller == null ? tracing.initialTraceContextProvider() : caller).getTraceContext();

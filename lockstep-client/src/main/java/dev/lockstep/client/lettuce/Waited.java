@@ -1,6 +1,6 @@
 package dev.lockstep.client.lettuce;
 
-/** A command whose caller's thread does nothing but wait for it. */
+/** A command for which the calling thread blocks. */
 public interface Waited {
 
     /** Whether the thread waits for this command only. */

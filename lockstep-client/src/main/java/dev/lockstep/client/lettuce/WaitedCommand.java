@@ -5,13 +5,7 @@ import io.lettuce.core.codec.RedisCodec;
 import io.lettuce.core.protocol.AsyncCommand;
 import io.lettuce.core.protocol.RedisCommand;
 
-/**
- * A command of the synchronous API: the thread that makes it does nothing but wait for it.
- *
- * @param <K> key type
- * @param <V> value type
- * @param <T> result type
- */
+/** A command of the synchronous API. The calling thread does nothing but wait for it. */
 final class WaitedCommand<K, V, T> extends AsyncCommand<K, V, T> implements Waited {
 
     private WaitedCommand(RedisCommand<K, V, T> command) {
@@ -23,7 +17,7 @@ final class WaitedCommand<K, V, T> extends AsyncCommand<K, V, T> implements Wait
         return true;
     }
 
-    /** What the synchronous API is made over. */
+    /** The asynchronous API that the synchronous API wraps. */
     static final class Commands<K, V> extends RedisAsyncCommandsImpl<K, V> {
 
         private final Facade<K, V> facade;

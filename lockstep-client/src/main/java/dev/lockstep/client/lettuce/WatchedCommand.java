@@ -3,13 +3,7 @@ package dev.lockstep.client.lettuce;
 import io.lettuce.core.protocol.CommandWrapper;
 import io.lettuce.core.protocol.RedisCommand;
 
-/**
- * A command that gives notice of its end, before its caller learns of it.
- *
- * @param <K> key type
- * @param <V> value type
- * @param <T> result type
- */
+/** A command that runs a hook when it ends, before its caller sees the result. */
 public final class WatchedCommand<K, V, T> extends CommandWrapper<K, V, T> {
 
     private final Runnable ended;
@@ -32,7 +26,7 @@ public final class WatchedCommand<K, V, T> extends CommandWrapper<K, V, T> {
         return super.completeExceptionally(why);
     }
 
-    /** A caller cancels the command inside, without notice. The sweep of deadlines asks here until each call is done. */
+    /** A caller cancels the inner command, which runs no hook. The sweep of deadlines polls this method, and so notices that. */
     @Override
     public boolean isDone() {
         boolean done = super.isDone();

@@ -24,9 +24,9 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One command that somebody called: what it may do, until when, and what became of it. Ends exactly once.
+ * One command of the application, with its policy, its deadline and its outcome. A call ends exactly once.
  *
- * <p>Handed from thread to thread; whoever ends it wins the race for {@link #claim()}.
+ * <p>A call passes from thread to thread. Only the thread that wins {@link #claim()} may end it.
  */
 public final class Call {
 
@@ -34,8 +34,8 @@ public final class Call {
             "Unless this JVM is overloaded, a callback of an asynchronous or reactive call"
                     + " blocks that thread. Move what blocks to another one, by thenApplyAsync or publishOn(Schedulers.boundedElastic())";
 
-    /* UNSENT -> SENT when the event loop is about to write it, SENT -> UNSENT when it is given back, anything -> ENDED once.
-     * One variable decides, so that a call which is told "not sent" is never written afterwards. */
+    /* UNSENT -> SENT when the event loop is about to write the call, SENT -> UNSENT when a lane takes it back, any state -> ENDED
+     * once. A single variable decides, so a call that has failed as "not sent" is never written afterwards. */
     private static final int UNSENT = 0;
     private static final int SENT = 1;
     private static final int ENDED = 2;
@@ -60,63 +60,63 @@ public final class Call {
     public final Request request;
     public final CommandTraits traits;
     public final Policy policy;
-    /** The slot of its keys in a Redis Cluster; -1 if it has no key, or the shard's slots do not matter. */
+    /** The slot of the call's keys in a Redis Cluster; -1 if it has no key, or if slots do not matter. */
     public final int slot;
-    /** Where in a session's floor its keys belong. */
+    /** The bucket of the call's keys in its session's floor. */
     public final int bucket;
-    /** {@link System#nanoTime()} of the call, and when its time is up. */
+    /** When the application made the call, by the scheduler's clock. */
     public final long invokedAt;
 
-    /** When its time is up; comes closer when a write has a time of its own to be confirmed. */
+    /** When the call times out. Moves earlier if a durable write has its own limit for the confirmation. */
     public volatile long deadline;
 
-    /** Whether its codec is known to decode anything; a reply is decoded where that may fail otherwise. */
+    /** Whether the codec is known to decode any bytes. If not, the reply is recorded first, and decoded where a failure is safe. */
     public boolean decodesSafely;
 
-    /** Where it is on its way to; null before the first. */
+    /** The shard or crossing that has the call; null until it is routed. */
     private volatile @Nullable CallDestination destination;
-    /** The floor on which it counts as an unanswered write; null if it does not. */
+    /** The floor on which the call counts as an unanswered write; null if there is none. */
     private volatile @Nullable Floor counted;
 
-    /** The event loop's thread that stands still until it is answered; null for nearly all calls. */
+    /** The event loop thread that blocks until the call is answered; null for nearly all calls. */
     private final @Nullable Thread blocked;
 
-    /** Whether its node serves the slot only to those who ask for it, since the slot is being imported there. */
+    /** Whether an {@code ASKING} must precede the call, because its node is importing the slot. */
     public volatile boolean asking;
-    /** How often it was answered by a node that is not responsible. */
+    /** How many redirects the call has got. */
     public int redirects;
 
-    /** The link whose event loop is to write it. Only for the text of an exception, so a late sight of it does no harm. */
+    /** The link that has queued the call. Used only for the message of an exception, so a stale value does no harm. */
     @Nullable
     public Carrier queuedOn;
 
-    /** The node that it was last written to; null while it was never written to any. */
+    /** The node that the call was last written to; null before that, and after {@link #takeBack}. */
     volatile @Nullable NodeAddress sentTo;
-    /** Whether a former attempt was written and never answered. */
+    /** Whether an earlier attempt was written and never answered. */
     public volatile boolean maybeApplied;
-    /** The process that alone can execute it, as it continues an iteration begun there; null if any primary can. */
+    /** The run ID of the only process that can continue the call's scan; null if any primary can execute the call. */
     @Nullable
     public String boundTo;
 
-    /** What it iterates over, for {@code Scans}. */
+    /** What the call scans, for {@code Scans}. */
     public String iteration = "";
 
-    /** The wish that its value be kept; null for nearly all calls, and once nobody will tell of changes. */
+    /** A near cache's request to keep the value; null for nearly all calls, and once the call has left the tracked lane. */
     @Nullable
     public KeepRequest keep;
 
-    /** How many replicas were asked in vain. */
+    /** How many times a replica has failed to answer the call. */
     public int replicasTried;
 
-    /** What a replica must have applied to answer it; null if anything will do. */
+    /** The position that a replica must have reached to answer the call; null if any position will do. */
     @Nullable
     public Position required;
 
-    /** Links the calls that {@link Deadlines} has not met yet. */
+    /** Links the calls that the sweep of {@link Deadlines} has not seen yet. */
     @Nullable
     Call addedBefore;
 
-    /** What becomes of a write that was executed and waits for replicas; null until it does. */
+    /** Makes the exception for an executed write that waits for replicas; null until it waits. */
     private volatile @Nullable Function<String, RedisException> unconfirmed;
 
     private volatile int state;
@@ -140,7 +140,7 @@ public final class Call {
         return CommandWrapper.unwrap(command, Waited.class) != null;
     }
 
-    /** Ends the call if its answer would come on the very thread that waits for it; false if it would not. */
+    /** Fails the call if its reply would arrive on the very thread that waits for it; false otherwise. */
     public boolean failsIfBlocking(Connection answering) {
         if (!blocksLoopOf(answering)) {
             return false;
@@ -157,18 +157,18 @@ public final class Call {
         return blocked != null && answering.isEventLoop(blocked);
     }
 
-    /** It goes to this shard from now on, or waits at this crossing. */
+    /** Notes the shard or crossing that has the call from now on. */
     public void goesTo(CallDestination to) {
         destination = to;
         asking = false;
     }
 
-    /** What its session has seen of the shard that it goes to. */
+    /** What the call's session has seen of the shard. */
     public Floor floor(ShardHistory shard) {
         return policy.floors().of(shard);
     }
 
-    /** Makes the reads of the same view wait behind this write, on this floor, until it has ended or goes elsewhere. */
+    /** Makes the session's reads on this floor follow this write, until the write has ended or goes to another shard. */
     public void orderReadsBehindOn(Floor floor) {
         if (counted != floor) {
             floor.writeStarted(bucket);
@@ -185,12 +185,12 @@ public final class Call {
         }
     }
 
-    /** Whether its answer is given to its caller only once replicas hold what it wrote. */
+    /** Whether the caller gets the reply only once replicas hold the write. */
     public boolean isDurable() {
         return policy.confirmation().replicas() > 0 && !traits.isRead() && !traits.isDelivery();
     }
 
-    /** It was executed, and waits for replicas: {@code failure} tells what is known when its time is up, given when that is. */
+    /** The executed write now waits for replicas. On a timeout, {@code failure} makes the exception from a text that says when. */
     public void confirming(Function<String, RedisException> failure, long now) {
         unconfirmed = failure;
         long limit = policy.confirmation().timeoutNanos();
@@ -199,25 +199,25 @@ public final class Call {
         }
     }
 
-    /** Whether it has ended, or its caller has cancelled it. */
+    /** Whether the call has ended, or its caller has cancelled it. */
     public boolean isDone() {
         return state == ENDED || command.isDone();
     }
 
-    /** About to be written to {@code node}; false if it must not be, since it has ended. */
+    /** Marks the call as sent to {@code node}. False if it has ended, and so must not be written. */
     public boolean send(NodeAddress node) {
         sentTo = node;
         return !command.isDone() && STATE.compareAndSet(this, UNSENT, SENT);
     }
 
-    /** It was not executed where it was sent, or may be repeated: it can be sent again. */
+    /** Marks the call as unsent again, because its node has not executed it or because it may be repeated. */
     public void takeBack() {
         sentTo = null;
         queuedOn = null;
         STATE.compareAndSet(this, SENT, UNSENT);
     }
 
-    /** True for the one who may end the call. */
+    /** True for exactly one caller, which may then complete the command. */
     public boolean claim() {
         return ended(state != ENDED && (int) STATE.getAndSet(this, ENDED) != ENDED);
     }
@@ -248,7 +248,7 @@ public final class Call {
         }
     }
 
-    /** Ends the call with the exception that says what is known about it: whether it was sent decides at that very moment. */
+    /** Fails the call with the exception that fits its state at that very moment: unsent, unanswered or unconfirmed. */
     public void giveUp(String when, String trouble) {
         for (int now = state; now != ENDED; now = state) {
             RedisException why = why(now, when, trouble);

@@ -8,14 +8,14 @@ import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jspecify.annotations.Nullable;
 
 /**
- * All calls that have not ended, so that each ends when its time is up, wherever it waits.
+ * All open calls, so that each one ends at its deadline, wherever it waits.
  *
- * <p>Any thread may add; one timer thread sweeps. Sweeping everything each few milliseconds costs less than a timer per
- * call, since most calls are done when the sweep meets them.
+ * <p>Any thread may add calls, and one timer thread sweeps. A sweep every few milliseconds costs less than a timer for each call,
+ * since most calls have ended before a sweep sees them.
  */
 public final class Deadlines {
-    /* New calls are stacks linked through the calls themselves, which a sweep takes whole. What is still open then goes to a
-     * list of the sweeper's own. */
+    /* New calls form stacks that are linked through the calls themselves. A sweep takes each stack whole, and moves the calls that are
+     * still open to its own list. */
 
     public static final long SWEEP = TimeUnit.MILLISECONDS.toNanos(5);
 
@@ -39,7 +39,7 @@ public final class Deadlines {
         }
     }
 
-    /** Adds a chain of calls, of which each links to the one before. */
+    /** Adds a chain of calls, each of which links to the one before. */
     private void add(Call first, Call last) {
         int stripe = (int) Thread.currentThread().getId() & (STRIPES - 1);
         Call before;
@@ -49,7 +49,7 @@ public final class Deadlines {
         } while (!newest.compareAndSet(stripe, before, last));
     }
 
-    /** Ends what is due before the next sweep, so that no call outlives its time; returns how many that were. */
+    /** Ends the calls that are due before the next sweep, so that none outlives its deadline. Returns their number. */
     public int sweep(long now) {
         List<Call> due = new ArrayList<>();
         synchronized (this) {
@@ -67,7 +67,7 @@ public final class Deadlines {
         return due.size();
     }
 
-    /** Ends all that is left, wherever it waits. */
+    /** Ends all open calls, wherever they wait. */
     public void endAll(String when) {
         List<Call> left;
         synchronized (this) {
@@ -78,7 +78,7 @@ public final class Deadlines {
         left.forEach(call -> call.giveUp(when, "it waited"));
     }
 
-    /** Whether it has ended; one that its caller has cancelled is ended here, since nobody else does. */
+    /** Whether the call has ended. Also claims a call that its caller has cancelled, since nothing else does. */
     private static boolean isDone(Call call) {
         boolean done = call.isDone();
         if (done) {

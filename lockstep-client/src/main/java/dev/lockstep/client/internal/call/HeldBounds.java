@@ -5,7 +5,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
-/** How many calls, with how many bytes, may be held at once by those who share these bounds. Thread-safe. */
+/** The limits on the number and the bytes of held calls. Several queues may share them. Thread-safe. */
 public final class HeldBounds {
 
     private final int mostCalls;
@@ -18,7 +18,7 @@ public final class HeldBounds {
         this.mostBytes = limits.heldBytes();
     }
 
-    /** Why a call of this size cannot be held now; null if it can. Two threads that ask at once may both be told yes. */
+    /** Why a call of this size cannot be held now; null if it can. Two threads that ask at once may both get null. */
     @Nullable
     String refusal(long size) {
         if (calls.get() >= mostCalls) {

@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
-/** Calls that wait until they can be sent, in order, bounded in count and bytes. Guarded by its owner's lock. */
+/** A queue of calls that wait to be sent, limited in number and bytes. Guarded by its owner's lock. */
 public final class HeldCalls {
 
     private final ArrayDeque<Call> queue = new ArrayDeque<>();
@@ -16,7 +16,7 @@ public final class HeldCalls {
         this.bounds = bounds;
     }
 
-    /** Takes the call as the last; returns why it does not, or null. */
+    /** Appends the call and returns null, or returns why the limits do not allow that. */
     @Nullable
     public String add(Call call) {
         long size = call.request.length();
@@ -31,13 +31,13 @@ public final class HeldCalls {
         return refusal;
     }
 
-    /** Takes the call as the last; bounds do not apply to what was accepted before. */
+    /** Appends a call that was accepted earlier, so the limits do not apply. */
     public void addLast(Call call) {
         queue.addLast(call);
         bounds.added(call.request.length());
     }
 
-    /** Puts back, before all others, what had been sent; bounds do not apply to what was accepted before. */
+    /** Puts calls that had been sent back at the head. They were accepted earlier, so the limits do not apply. */
     public void addFirst(List<Call> calls) {
         for (int i = calls.size() - 1; i >= 0; i--) {
             queue.addFirst(calls.get(i));
@@ -45,7 +45,7 @@ public final class HeldCalls {
         }
     }
 
-    /** Gives the calls out in order until one is not taken. */
+    /** Hands the calls out in order, until {@code takes} refuses one. */
     public void drain(Predicate<Call> takes) {
         for (Call next = queue.pollFirst(); next != null; next = queue.pollFirst()) {
             bounds.removed(next.request.length());
@@ -60,7 +60,7 @@ public final class HeldCalls {
         remove(Call::isDone);
     }
 
-    /** Takes out the calls that {@code which} accepts; the others keep their order. */
+    /** Removes and returns the calls that match. The others keep their order. */
     public List<Call> remove(Predicate<Call> which) {
         List<Call> removed = new ArrayList<>();
         queue.removeIf(call -> {

@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
 
 /** How the replies of a command's parts become one reply. */
 public enum Join implements SplitCommand.Joining {
-    /** As many strings as there are keys, in the keys' order. */
+    /** One string for each key, in the order of the keys. */
     VALUES {
         @Override
         public void play(List<Part> parts, CommandOutput<?, ?, ?> target) {
@@ -47,7 +47,7 @@ public enum Join implements SplitCommand.Joining {
             target.complete(0);
         }
     },
-    /** Flags, each of which is set if it is set in all parts. */
+    /** A list of flags. A flag is set if it is set in every part. */
     ALL_TRUE {
         @Override
         public void play(List<Part> parts, CommandOutput<?, ?, ?> target) {
@@ -64,7 +64,7 @@ public enum Join implements SplitCommand.Joining {
             target.complete(0);
         }
     },
-    /** All say the same: the first reply. */
+    /** The first reply, since all are the same. */
     FIRST {
         @Override
         public void play(List<Part> parts, CommandOutput<?, ?, ?> target) {
@@ -91,12 +91,12 @@ public enum Join implements SplitCommand.Joining {
             Map.entry("CONFIG RESETSTAT", FIRST),
             Map.entry("CONFIG REWRITE", FIRST));
 
-    /** How a command whose keys belong to several slots is joined; null if it cannot be split. */
+    /** How to join a command whose keys belong to several slots; null if it cannot be split. */
     public static @Nullable Join overKeys(ProtocolKeyword type) {
         return OVER_KEYS.get(type.toString().toUpperCase(Locale.ROOT));
     }
 
-    /** How a command without keys that concerns every shard is joined; null if one shard is enough. */
+    /** How to join a command without keys that concerns every shard; null if one shard is enough. */
     public static @Nullable Join overShards(ProtocolKeyword type, List<ByteBuffer> arguments) {
         String name = type.toString().toUpperCase(Locale.ROOT);
         Join join = OVER_SHARDS.get(name);

@@ -13,17 +13,14 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/**
- * One shard's or slot's part of a command that concerns several: a command like any other to those who send it, whose end
- * is told to the {@link SplitCommand} of all parts.
- */
+/** One shard's or slot's part of a {@link SplitCommand}. Lanes send it like any command, and it reports its end to the whole. */
 public final class Part implements RedisCommand<Object, Object, Object> {
 
     final ProtocolKeyword type;
     final Request request;
-    /** Which of the whole command's keys it has; empty if it has none. */
+    /** The indexes of this part's keys among the keys of the whole command; empty if it has none. */
     final List<Integer> keys;
-    /** What it is about, for people: its keys, or its shard. */
+    /** The part's keys or its shard, for the message of an exception. */
     final Supplier<String> about;
 
     private final SplitCommand whole;
@@ -86,13 +83,13 @@ public final class Part implements RedisCommand<Object, Object, Object> {
     }
 
     @Override
-    @SuppressWarnings("unchecked") // whoever decodes into it does not look at its type parameters
+    @SuppressWarnings("unchecked") // Lettuce decodes into the output without looking at its type parameters
     public CommandOutput<Object, Object, Object> getOutput() {
         return (CommandOutput<Object, Object, Object>) (CommandOutput<?, ?, ?>) reply;
     }
 
     @Override
-    @SuppressWarnings("NullAway") // as Lettuce's own commands without arguments have it
+    @SuppressWarnings("NullAway") // Lettuce's own commands without arguments return null too
     public CommandArgs<Object, Object> getArgs() {
         return null;
     }

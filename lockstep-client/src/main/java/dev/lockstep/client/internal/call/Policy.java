@@ -6,13 +6,11 @@ import dev.lockstep.client.internal.history.Floors;
 import java.time.Duration;
 
 /**
- * What a view has decided for its calls: how fresh, how long, on whose behalf.
+ * The settings of a view, which apply to each of its calls.
  *
- * @param freshness how fresh reads must be
- * @param waitForReplica whether a read rather waits for a replica to be fresh than asks the primary
- * @param timeoutNanos how long a call may take, waiting out a failover included
- * @param confirmation how many replicas must hold a write
- * @param repair what is done about writes that a failover took back
+ * @param waitForReplica whether a read waits for a replica to catch up, instead of going to the primary
+ * @param timeoutNanos how long a call may take, including the wait for a failover
+ * @param repair what the client does about writes that a failover took back
  * @param onRollback what happens when a failover took back what the session had seen
  * @param floors what the session has seen
  */
@@ -48,7 +46,7 @@ public record Policy(
         return new Policy(freshness, waitForReplica, timeoutNanos, confirmation, chosen, onRollback, floors);
     }
 
-    /** The policy of a view that reads from any copy that is fresh enough for its session. */
+    /** The policy of a view that reads from any node that is fresh enough for its session. */
     public Policy readingReplicas(boolean wait) {
         return new Policy(Freshness.SESSION, wait, timeoutNanos, confirmation, repair, onRollback, floors);
     }

@@ -11,7 +11,7 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
-/** The end of a command that was sent in parts: once all have ended, their replies become one, or their failures do. */
+/** A command that is sent in parts. Once all parts have ended, it joins their replies or their failures. */
 public final class SplitCommand {
 
     /** Makes one reply of several. */
@@ -29,7 +29,7 @@ public final class SplitCommand {
         this.joining = joining;
     }
 
-    /** Adds a part; all are added before the first is sent. */
+    /** Adds a part. All parts must be added before the first is sent. */
     public void add(Part part) {
         parts.add(part);
         open.incrementAndGet();

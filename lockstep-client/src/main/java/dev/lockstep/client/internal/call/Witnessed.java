@@ -11,43 +11,41 @@ import io.netty.buffer.ByteBuf;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/**
- * A command whose caller wants to know in which history it was executed: like any other to those who send it, but for {@code PrimaryTraffic}, which tells it.
- */
+/** A command whose caller wants to know the history in which it ran. Only {@code PrimaryTraffic} treats it specially. */
 public final class Witnessed<K, V, T> implements RedisCommand<K, V, T> {
 
     private final RedisCommand<K, V, T> command;
     private final long beliefNanos;
     private final CompletableFuture<Testimony<T>> testimony = new CompletableFuture<>();
 
-    // Set before it is completed, by whoever completes it.
+    // The thread that completes the command sets these first.
     private @Nullable ReplicationInfo executedAt;
     private long knownSince;
     private boolean slotMoves;
 
-    /** @param beliefNanos for how long a primary's word on its history is believed after it was asked for; 0 for not at all */
+    /** @param beliefNanos how long the primary's report of its history is trusted after the client asked for it; 0 for never */
     public Witnessed(RedisCommand<K, V, T> command, long beliefNanos) {
         this.command = command;
         this.beliefNanos = beliefNanos;
     }
 
-    /** Done when the command has ended. To cancel it is to cancel the command. */
+    /** Completes when the command has ended. Cancelling it cancels the command. */
     public CompletableFuture<Testimony<T>> testimony() {
         return testimony;
     }
 
-    /** Whether it wants to hear nothing newer than what was asked so long ago. */
+    /** Whether a report of this age is recent enough for the caller. */
     public boolean believes(long ageNanos) {
         return ageNanos < beliefNanos;
     }
 
-    /** It was executed where the primary said this of itself; null if that is not known. */
+    /** Notes the report of the primary that executed the command; null if the history is unknown. */
     public void executedAt(@Nullable ReplicationInfo said, long askedAt) {
         executedAt = said;
         knownSince = askedAt;
     }
 
-    /** It was not executed. */
+    /** Notes that the command was not executed, because its slot is moving. */
     public void slotMoves() {
         slotMoves = true;
     }

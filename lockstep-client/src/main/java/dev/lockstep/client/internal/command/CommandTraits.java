@@ -12,35 +12,35 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the client must know of a command: may a replica answer it, how many keys, may it be repeated, does it block.
+ * What the client must know of a command: whether a replica may answer it, whether it has one key, may be repeated, or blocks.
  *
- * <p>An own list, because Lettuce's list of read-only commands is made for routing by a static rule: it holds commands
- * that change the connection, and differs by version. A command that is not listed is a write with many keys, sent to the
- * primary and never repeated.
+ * <p>Lettuce's list of read-only commands does not serve here: it is made for static routing, includes commands that change the
+ * connection, and differs by version. An unlisted command counts as a write with many keys, goes to the primary, and is never
+ * repeated.
  *
- * @param access who may answer it and what a repetition would do
- * @param singleKey whether it touches exactly the first key of its arguments
- * @param refusal why it has no place on a shared view and what to use; null if it has
+ * @param access which node may answer the command, and what a repetition would do
+ * @param singleKey whether the first argument is the command's only key
+ * @param refusal why a shared view refuses the command, and what to use instead; null if the command is allowed
  */
 public record CommandTraits(
         Access access, boolean singleKey, @Nullable String refusal) {
 
     public enum Access {
-        /** Changes nothing; any copy that is fresh enough may answer. */
+        /** Changes nothing. Any node that is fresh enough may answer. */
         READ,
-        /** Changes nothing, but its answer has a meaning on the primary only. */
+        /** Changes nothing, but only the primary's reply is meaningful. */
         PRIMARY_READ,
         /** One step of an iteration whose cursor is valid on one process only. */
         SCAN,
-        /** Sets a state that does not depend on the state before, with a reply that says nothing about it. */
+        /** Neither its effect nor its reply depends on the earlier data. */
         REPEATABLE_WRITE,
-        /** Like REPEATABLE_WRITE with certain arguments only: see {@link #isRepeatable}. */
+        /** A REPEATABLE_WRITE only with certain arguments: see {@link #isRepeatable}. */
         SET,
         /** Executing it twice is not the same as once. */
         WRITE,
         /** Not listed: a WRITE, unless {@code BlockingCommands} learns that it blocks. */
         UNKNOWN,
-        /** Waits in the server, and blocks every command behind it on its connection. */
+        /** Waits in the server, and blocks every later command on its connection. */
         BLOCKING,
         /** Blocks if its arguments say so. */
         MAYBE_BLOCKING_READ,
@@ -75,7 +75,7 @@ public record CommandTraits(
                 "PING ECHO TIME INFO DBSIZE KEYS RANDOMKEY OBJECT MEMORY XINFO COMMAND LASTSAVE PUBSUB ROLE PFCOUNT TOUCH"
                         + " SLOWLOG LATENCY");
         add(Access.SCAN, false, "SCAN HSCAN SSCAN ZSCAN");
-        // The answer to a repeated XACK may be 0. Whoever acknowledges wants it done; an error would end a listener.
+        // A repeated XACK may reply 0. Its caller only needs the effect, and an error would stop a stream listener.
         add(Access.REPEATABLE_WRITE, true, "SETEX PSETEX HMSET SETRANGE XACK");
         add(Access.REPEATABLE_WRITE, false, "MSET PFMERGE CONFIG");
         add(Access.SET, true, "SET EXPIREAT PEXPIREAT");
@@ -130,7 +130,7 @@ public record CommandTraits(
         }
     }
 
-    /** The traits of a command; of an unknown one those of a write that is never repeated. */
+    /** The traits of a command. An unknown command counts as a write that is never repeated. */
     public static CommandTraits of(RedisCommand<?, ?, ?> command) {
         ProtocolKeyword keyword = command.getType();
         if (keyword instanceof CommandType type) {
@@ -160,7 +160,7 @@ public record CommandTraits(
         return access != Access.UNKNOWN;
     }
 
-    /** Whether the command changes nothing, so that it may be asked again, elsewhere, any number of times. */
+    /** Whether the command changes nothing, so that the client may repeat it any number of times, also on another node. */
     public boolean isRead() {
         return access == Access.READ
                 || access == Access.PRIMARY_READ
@@ -168,14 +168,14 @@ public record CommandTraits(
                 || access == Access.MAYBE_BLOCKING_READ;
     }
 
-    /** The same command on one key only. */
+    /** These traits for a use of the command with only one key. */
     public CommandTraits ofOneKey() {
         return singleKey ? this : new CommandTraits(access, true, refusal);
     }
 
     /**
-     * Whether all that it writes is who has been sent what (XREADGROUP). If a failover loses that, it is sent again; an answer that was
-     * withheld until replicas have it would be lost to its reader.
+     * Whether the command only records which consumer got which entries (XREADGROUP). If a failover loses that record, the server
+     * delivers the entries again. A reply that was withheld until replicas confirm it could be lost to its consumer.
      */
     public boolean isDelivery() {
         return access == Access.MAYBE_BLOCKING_WRITE;

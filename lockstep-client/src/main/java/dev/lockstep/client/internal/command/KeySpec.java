@@ -14,9 +14,8 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which arguments of a command are keys, which decide where in a Redis Cluster it goes.
- *
- * <p>By the commands' own documentation. Lettuce knows the first key of a command only.
+ * Which arguments of a command are keys, by Redis' documentation. The keys decide where the command goes in a Redis Cluster. Lettuce
+ * knows only the first key of a command.
  */
 public enum KeySpec {
     NONE,
@@ -33,11 +32,11 @@ public enum KeySpec {
     COUNTED_PAIRS,
     /** {@code something numkeys key [key …]}. */
     COUNTED_SECOND,
-    /** {@code destination numkeys key [key …]}, with the destination a key. */
+    /** {@code destination numkeys key [key …]}, where the destination is a key too. */
     DESTINATION_AND_COUNTED,
     /** {@code … STREAMS key [key …] id [id …]}. */
     STREAMS,
-    /** The first, and the one behind STORE or STOREDIST. */
+    /** The first argument, and the one after STORE or STOREDIST. */
     FIRST_AND_STORE;
 
     private static final Map<String, KeySpec> BY_NAME = new HashMap<>();
@@ -83,7 +82,7 @@ public enum KeySpec {
         return BY_NAME.keySet();
     }
 
-    /** Where the command's keys are; of one that is not listed, the first argument, as in nearly all commands. */
+    /** Where the command's keys are. For an unlisted command this is the first argument, as in nearly all commands. */
     public static KeySpec of(ProtocolKeyword keyword) {
         KeySpec spec = keyword instanceof CommandType type
                 ? BY_TYPE.get(type)
@@ -91,7 +90,7 @@ public enum KeySpec {
         return spec == null ? FIRST : spec;
     }
 
-    /** The places of the keys among {@code arguments}, in order. */
+    /** The indexes of the keys in {@code arguments}, in order. */
     public List<Integer> places(List<ByteBuffer> arguments) {
         int count = arguments.size();
         return switch (this) {

@@ -5,30 +5,30 @@ import java.util.function.UnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A node's answer that a call was not executed, since its slot is elsewhere, on the move, or nobody's now.
+ * A node's error that says that it has not executed a call, because the slot is elsewhere, is moving, or has no owner.
  *
- * @param slot the slot that it is about; -1 if it names none
- * @param node the node to go to; null if it names none, or one whose name the answering node does not know (?)
- * @param text the answer
+ * @param slot the slot that the error names; -1 if it names none
+ * @param node the node to go to; null if the error names none, or has "?" for its host
+ * @param text the error
  */
 public record Redirect(Kind kind, int slot, @Nullable NodeAddress node, String text) {
 
     public enum Kind {
         /** The slot belongs to another node. */
         MOVED,
-        /** This one key is at the node already that the slot moves to. */
+        /** This key has already moved to the node that imports the slot. */
         ASK,
-        /** Some of the keys are here and some there, while their slot moves. */
+        /** The slot is moving, and only some of the keys have moved. */
         TRYAGAIN,
-        /** The cluster serves nothing now, or not this slot. */
+        /** The cluster is down, or does not serve this slot. */
         CLUSTERDOWN
     }
 
     /**
-     * Reads an error of a node of a Redis Cluster; null if it is none of these.
+     * Parses the error of a Redis Cluster node; null if it is no redirect.
      *
-     * @param from who answered, whose host is meant when the answer names none
-     * @param translation from the address that nodes tell of each other to the one by which they are reached
+     * @param from the node that answered. Its host applies if the error names none
+     * @param translation maps the address that a node announces to the address at which the client reaches it
      */
     public static @Nullable Redirect read(String error, NodeAddress from, UnaryOperator<NodeAddress> translation) {
         if (error.startsWith("MOVED ")) {
@@ -44,8 +44,8 @@ public record Redirect(Kind kind, int slot, @Nullable NodeAddress node, String t
     }
 
     /**
-     * Whether a node says with this error that it is no primary, or not yet, and so has changed nothing. Before Redis 7.0 a
-     * script wraps what its first write was told.
+     * Whether the error says that the node is no primary, or not yet, and so has changed nothing. Before Redis 7.0, a script wraps the
+     * error of its first write in its own.
      */
     public static boolean isOfNoPrimary(@Nullable String error) {
         if (error == null) {
@@ -66,20 +66,20 @@ public record Redirect(Kind kind, int slot, @Nullable NodeAddress node, String t
         }
     }
 
-    /** Whether keys of its slot are on their way to another node: the one asked for, or some of those. */
+    /** Whether the slot is moving, and some or all of the call's keys have left the node. */
     public boolean isUnderWay() {
         return kind == Kind.ASK || kind == Kind.TRYAGAIN;
     }
 
-    /** The same, with the address under which this process knows the node. */
+    /** The same redirect, with the address under which this client knows the node. */
     public Redirect towards(UnaryOperator<NodeAddress> known) {
         return node == null ? this : new Redirect(kind, slot, known.apply(node), text);
     }
 
     /**
-     * The last word of {@code MOVED slot host:port}. Without a host (cluster-preferred-endpoint-type unknown-endpoint) it is
-     * the host that was asked; but nobody sends a call to himself: then several hosts use one port, and it is not known
-     * which is meant. A ? stands for a node that has announced no name where names are preferred.
+     * Parses the last word of {@code MOVED slot host:port}. An empty host (cluster-preferred-endpoint-type unknown-endpoint) means the
+     * host that answered. But no node redirects to itself: if the port is the same too, several hosts use that port, and the target is
+     * unknown. The host is "?" if hostnames are preferred and the target has announced none.
      */
     private static @Nullable NodeAddress target(
             String error, NodeAddress from, UnaryOperator<NodeAddress> translation) {

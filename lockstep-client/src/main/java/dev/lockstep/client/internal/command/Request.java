@@ -11,15 +11,13 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 
-/**
- * A command as it goes over the wire: encoded once, by its caller's thread, however often it is sent. Immutable.
- */
+/** A command in its wire format. The caller's thread encodes it once, however often the client sends it. Immutable. */
 public final class Request {
-    /* Encoding is a good part of the work for a command, and the event loop, which all callers share, is not the place for
-     * it. A codec that fails then fails its own call, where Lettuce would close everybody's connection.
+    /* Encoding is a large part of a command's cost, so it does not belong on the event loop that all callers share. A failing codec
+     * then also fails only its own call, whereas Lettuce would close the shared connection.
      *
-     * Netty wants room for three bytes a character, so what is encoded into is mostly too large to be kept. Each thread has a
-     * buffer for that, and only the exact bytes are copied out. */
+     * Netty reserves three bytes for each character, so its buffer is usually too large to keep. Each thread therefore encodes into a
+     * scratch buffer, and the request copies only the bytes that it needs. */
 
     private static final ThreadLocal<Scratch> SCRATCH = ThreadLocal.withInitial(Scratch::new);
 
@@ -34,7 +32,7 @@ public final class Request {
     /**
      * Encodes the command.
      *
-     * @throws RefusedException if its codec or its arguments do not allow that
+     * @throws RefusedException if the codec cannot encode the arguments
      */
     public static Request of(RedisCommand<?, ?, ?> command) {
         ByteBuf buffer = scratch();
@@ -93,7 +91,7 @@ public final class Request {
 
     /** A hash of the first argument, which is the key of every command that has only one key; 0 if there is none. */
     public int keyHash() {
-        int name = nextLine(nextLine(0)); // behind *<count> and $<length>
+        int name = nextLine(nextLine(0)); // after *<count> and $<length>
         int size = nextLine(name);
         if (size == length) {
             return 0;
@@ -113,12 +111,12 @@ public final class Request {
         return size == length ? -1 : KeySlot.of(bytes, nextLine(size), number(size + 1));
     }
 
-    /** Who is shown a key as part of an array. */
+    /** Takes a key as a range of an array. */
     public interface KeySink {
         void key(byte[] bytes, int from, int length);
     }
 
-    /** Shows all its keys; a command without any shows an empty one. */
+    /** Passes each key to the sink, or one empty key if the command has none. */
     public void eachKey(KeySpec spec, KeySink sink) {
         int size = nextLine(nextLine(nextLine(0)));
         if (spec == KeySpec.FIRST && size != length) {
@@ -136,7 +134,7 @@ public final class Request {
         }
     }
 
-    /** The arguments behind the command's name, as views of the encoded bytes. */
+    /** The arguments after the command's name, as views of the encoded bytes. */
     public List<ByteBuffer> arguments() {
         List<ByteBuffer> arguments = new ArrayList<>();
         for (int size = nextLine(nextLine(nextLine(0))); size < length; ) {
@@ -148,7 +146,7 @@ public final class Request {
         return arguments;
     }
 
-    /** The arguments as text, bytes that are no text included one to one; for rare decisions. */
+    /** The arguments as text, with one character for each byte. Too slow for the hot path. */
     public List<String> texts() {
         List<String> texts = new ArrayList<>();
         for (ByteBuffer argument : arguments()) {

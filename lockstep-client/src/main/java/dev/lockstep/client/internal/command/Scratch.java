@@ -5,13 +5,13 @@ import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufAllocator;
 import io.netty.buffer.UnpooledHeapByteBuf;
 
-/** The buffers into which one thread encodes what it calls, the same ones each time. */
+/** The buffers that one thread reuses to encode its commands. */
 final class Scratch extends AbstractByteBufAllocator {
-    /* Lettuce encodes most arguments into a buffer of their own first, whose length it then writes in front of them. Making
-     * these buffers took longer than filling them. Netty's own allocators count every byte. */
+    /* Lettuce first encodes most arguments into a temporary buffer, to learn the length that it must write before them. Allocating
+     * these buffers took longer than filling them, and Netty's own allocators count every byte. */
 
     private static final int USUAL_BYTES = 1 << 10;
-    /** What has grown larger is not kept: there may be very many threads. */
+    /** A thread does not keep a larger buffer, since there may be very many threads. */
     private static final int MOST_KEPT = 4 << 10;
 
     private final Kept command = new Kept(this);
@@ -23,17 +23,17 @@ final class Scratch extends AbstractByteBufAllocator {
         command.release();
     }
 
-    /** Whether somebody further up the stack encodes a command: a codec may make a call, too. */
+    /** Whether this thread is already encoding a command further up its stack. That happens if a codec makes a call. */
     boolean isInUse() {
         return command.refCnt() > 0;
     }
 
-    /** An empty buffer for a command, to be released before the next one. */
+    /** An empty buffer for a command. The caller must release it before the next command. */
     ByteBuf begin() {
         return command.again();
     }
 
-    /** Whether the buffer will be written again once it is released; else its array belongs to whoever takes it. */
+    /** Whether the buffer is reused after its release. If not, the caller may keep its array. */
     static boolean keeps(ByteBuf buffer) {
         return buffer.capacity() <= MOST_KEPT;
     }
@@ -71,7 +71,7 @@ final class Scratch extends AbstractByteBufAllocator {
         @Override
         protected void deallocate() {
             if (!keeps(this)) {
-                super.deallocate(); // it grows anew
+                super.deallocate(); // the next use allocates a new array
             }
         }
     }

@@ -25,34 +25,34 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The executed writes of a shard that wait until replicas hold them, and the questions to these that tell.
+ * Holds a shard's executed writes until enough replicas have them, and asks the replicas for their offsets.
  *
- * <p>Thread-safe. Callers' futures are completed outside of its lock.
+ * <p>Thread-safe. It completes the callers' futures outside its lock.
  */
 public final class GroupCommit {
-    /* Nobody sends WAIT. The primary's answers already get a position from an INFO that rides along, one for a whole flush;
-     * and a replica's INFO says how far it has applied which history. So a write is confirmed when enough replicas have told
-     * an offset at or past its own, in the history of the primary that executed it or in one that continues it. All writes
-     * of a flush are one group and share one position; one answer of a replica confirms every group up to it; and a replica
-     * is asked one question at a time, the next one as soon as it has answered, while anybody waits. That is a group commit
-     * whose groups form by themselves: while a question is under way, the next group gathers.
+    /* The client sends no WAIT. The primary's replies already get a position from the INFO that follows each flush, and a replica's
+     * INFO shows its history and its offset. So a write is confirmed once enough replicas have reported an offset at or past the
+     * write's, in the history of the primary that executed it or in one that continues it. The writes of a flush form one group with
+     * one position. One report of a replica confirms every group up to its offset. While writes wait, each replica has one INFO in
+     * flight at a time, and gets the next as soon as it has answered. Meanwhile the next group gathers, which makes this a group
+     * commit.
      *
-     * What WAIT does wrong cannot happen here. It counts anybody who receives the stream, but here replicas are counted by
-     * who they are. It means nothing on a connection that has not written, within MULTI or a script, or after a BLPOP that
-     * had to wait, but a position covers whatever was executed before it was told. And nothing queues up behind it.
+     * This avoids the faults of WAIT. WAIT counts every receiver of the replication stream, whereas this class counts known replicas.
+     * WAIT means nothing on a connection that has not written, inside MULTI or a script, or after a BLPOP that had to wait, whereas a
+     * position covers all that was executed before it was reported. And no command has to queue behind a WAIT.
      *
-     * A replica that has been promoted stands in a history of its own: what it tells then confirms nothing that its former
-     * primary still executes. So a primary that was replaced and does not know it yet confirms nothing to those who wait
-     * for all replicas. When the lineage changes, groups whose position is not part of it are lost, and their callers told. */
+     * A promoted replica has a history of its own, so its reports confirm nothing that its former primary still executes. A primary
+     * that was replaced and does not know it yet therefore gets no write confirmed by all replicas. When the lineage changes, the
+     * groups whose position it lacks are lost, and their calls fail. */
 
     private record Write(Call call, Runnable deliver) {}
 
-    /** The writes of one moment on the primary that ask for the same. */
+    /** The writes that share a mark and require the same number of replicas. */
     private static final class Group {
         final Mark mark;
         final int demand;
         final List<Write> writes = new ArrayList<>();
-        /** Set once the mark has told. */
+        /** The mark's position; null until the primary has reported it. */
         @Nullable
         Position position;
 
@@ -74,7 +74,7 @@ public final class GroupCommit {
     private final Supplier<List<Replicas.Copy>> replicas;
     private final Counters counters;
 
-    private volatile boolean anybody; // waits; written under the lock
+    private volatile boolean anybody; // whether any write waits; written under the lock
 
     @GuardedBy("this")
     private final Map<Integer, Group> gathering = new HashMap<>();
@@ -83,7 +83,7 @@ public final class GroupCommit {
     private final Map<Integer, PriorityQueue<Group>> waiting = new TreeMap<>();
 
     @GuardedBy("this")
-    private long furthest = -1; // that anybody waits for, or has waited for
+    private long furthest = -1; // the highest offset that a write waits for, or has waited for
 
     public GroupCommit(ShardHistory shard, Supplier<List<Replicas.Copy>> replicas, Counters counters) {
         this.shard = shard;
@@ -92,10 +92,10 @@ public final class GroupCommit {
     }
 
     /**
-     * Takes a write that its primary has executed.
+     * Takes a write that a primary has executed.
      *
-     * @param mark the moment that covers it; null if whoever executed it is not the primary any more
-     * @param deliver gives the primary's answer to the caller
+     * @param mark covers the write; null if the node that executed it is no longer the primary
+     * @param deliver gives the primary's reply to the caller
      */
     public void await(Call call, @Nullable Mark mark, Runnable deliver, long now) {
         int demand = call.policy.confirmation().replicas();
@@ -153,7 +153,7 @@ public final class GroupCommit {
         return group.position != null && lineage != null && !lineage.survives(group.position);
     }
 
-    /** Something is known that was not: how far a replica is, or which replicas there are. */
+    /** Checks the waiting writes again, after a replica's offset or the set of replicas has changed. */
     public void heard() {
         if (anybody) {
             heard(replicas.get());
@@ -188,7 +188,7 @@ public final class GroupCommit {
         }
     }
 
-    /** Up to which offset enough replicas hold everything; -1 if nothing is held by enough of them. */
+    /** The highest offset that enough replicas have reached; -1 if there is none. */
     private static long covered(List<Replicas.Copy> copies, int demand) {
         long[] applied = copies.stream()
                 .filter(Replicas.Copy::counts)
@@ -199,7 +199,7 @@ public final class GroupCommit {
         return applied.length == 0 || from < 0 ? -1 : applied[from];
     }
 
-    /** There is a new lineage: what is not part of it is lost. */
+    /** Fails the writes that the shard's new lineage lacks. */
     public void rebased() {
         List<Group> gone = new ArrayList<>();
         synchronized (this) {
@@ -243,7 +243,7 @@ public final class GroupCommit {
                 + " read the key before repeating it");
     }
 
-    /** What is known of a write whose time is up. */
+    /** The exception for a write that has timed out. It says which replicas hold the write. */
     private RedisException unconfirmed(Call call, Group group, String when) {
         Position position = group.position;
         List<NodeAddress> holders = new ArrayList<>();
@@ -281,7 +281,7 @@ public final class GroupCommit {
         return String.join(", ", all.stream().map(String::valueOf).toList());
     }
 
-    /** Forgets groups whose callers have all been told that time is up. */
+    /** Forgets the groups whose calls have all ended. */
     public void sweep() {
         synchronized (this) {
             waiting.values().forEach(groups -> groups.removeIf(Group::isDone));

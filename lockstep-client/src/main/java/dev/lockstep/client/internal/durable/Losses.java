@@ -15,11 +15,11 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 
-/** What failovers may take back of a shard's acknowledged writes, what they did take back, and what is done about it. */
+/** Tracks a shard's acknowledged writes that a failover may take back. Reports the lost ones, and has their keys repaired. */
 public final class Losses {
 
     private static final long ASK_EVERY = TimeUnit.MILLISECONDS.toNanos(100);
-    /** Of the commands that name no key those that change data; the others change a server or a connection. */
+    /** The commands without keys that change data. The others change only a server or a connection. */
     private static final Set<String> WITHOUT_KEYS = Set.of("FLUSHALL", "FLUSHDB", "SWAPDB");
 
     private final ShardContext shard;
@@ -36,9 +36,9 @@ public final class Losses {
     }
 
     /**
-     * A write was executed and is about to be acknowledged: it is remembered until it cannot be lost.
+     * Remembers an executed write, just before its caller gets the reply, until no failover can lose it.
      *
-     * @param mark null if whoever executed it is not the primary any more
+     * @param mark null if the node that executed the write is no longer the primary
      */
     public void wrote(Call call, @Nullable Mark mark) {
         if (call.policy.repair() == RepairPolicy.IGNORE) {
@@ -50,7 +50,7 @@ public final class Losses {
         }
     }
 
-    /** The same of what was not called by itself. */
+    /** The same for a write that needs no call, such as the UNLINK of a repair. */
     void wrote(@Nullable Mark mark, Request request, KeySpec spec, RepairPolicy policy) {
         boolean invalidates = policy == RepairPolicy.INVALIDATE;
         if (mark == null) {
@@ -83,7 +83,7 @@ public final class Losses {
         }
     }
 
-    /** Asks the replicas how far they are while anything is remembered. */
+    /** Asks the replicas for their offsets, again and again until the journal is empty. */
     private void ask() {
         asking.set(false);
         if (!letGo()) {
@@ -96,7 +96,7 @@ public final class Losses {
         }
     }
 
-    /** Forgets what all replicas that may be promoted hold. Returns whether nothing else is remembered. */
+    /** Forgets the writes that all promotable replicas hold. Returns whether the journal is empty now. */
     public boolean letGo() {
         Lineage lineage = shard.history.lineage();
         if (journal.isEmpty() || lineage == null) {
@@ -110,12 +110,12 @@ public final class Losses {
         return !journal.confirmed(least, lineage);
     }
 
-    /** Whether nothing is remembered. */
+    /** Whether the journal is empty. */
     public boolean isEmpty() {
         return journal.isEmpty();
     }
 
-    /** There is a new lineage: what is not part of it is lost. */
+    /** Reports the writes that the shard's new lineage lacks. */
     public void rebased(Lineage lineage) {
         report(journal.rebased(shard.name(), lineage));
     }
@@ -127,12 +127,12 @@ public final class Losses {
         }
     }
 
-    /** The shard is no more: its keys are other shards' now. */
+    /** Forgets all writes, since the shard has left the deployment and other shards have its keys. */
     public void close() {
         journal.clear();
     }
 
-    /** Writes to a new primary what it must not show; false if there is nothing. */
+    /** Sends a new primary the deletions of the keys with lost writes; false if there are none. */
     public boolean repairOn(NodeLink link) {
         return repair.sendOn(link);
     }

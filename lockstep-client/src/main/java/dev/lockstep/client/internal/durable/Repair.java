@@ -22,13 +22,10 @@ import java.util.Set;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * The keys that a failover left with an old value and that are to be removed from the new primary, until that has said that
- * they are gone. Thread-safe.
- */
+/** Deletes the keys that a failover left with an old value. Remembers each until a primary has deleted it. Thread-safe. */
 final class Repair {
-    /* The removals are the first thing that is written to a new primary, before the calls that were held: what it answers
-     * afterwards it answers without these keys. If it is lost before it has answered, they are sent to the next one. */
+    /* The lane sends the deletions to a new primary before the held calls, so no reply to a call shows these keys. If that primary is
+     * lost before it has answered, the next one gets the deletions. */
 
     private static final Logger log = LoggerFactory.getLogger(Repair.class);
     private static final int KEYS_AT_ONCE = 500;
@@ -44,7 +41,7 @@ final class Repair {
         this.losses = losses;
     }
 
-    /** Has these keys removed; they are sent with the next {@link #sendOn}. */
+    /** Queues the keys of those writes that ask for a repair. The next {@link #sendOn} deletes them. */
     synchronized void wants(List<LostWrites.Write> lost) {
         for (LostWrites.Write write : lost) {
             if (write.repaired()) {
@@ -55,7 +52,7 @@ final class Repair {
         }
     }
 
-    /** Writes what is to be removed; false if there is nothing. */
+    /** Sends the deletions of the queued keys; false if there are none. */
     boolean sendOn(NodeLink link) {
         Map<Integer, List<ByteBuffer>> bySlot = new LinkedHashMap<>();
         synchronized (this) {
@@ -91,7 +88,7 @@ final class Repair {
                 lost();
             } else if (error == null) {
                 shard.counters.repaired.add(removed.size());
-                // a write like any other: should the next failover take it back, the keys have their old values again
+                // The deletion is a write too. If the next failover loses it, the old values return.
                 losses.wrote(
                         attempt.mark, Request.of(CommandType.UNLINK, removed), KeySpec.ALL, RepairPolicy.INVALIDATE);
             } else {

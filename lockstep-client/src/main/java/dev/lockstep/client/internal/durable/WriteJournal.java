@@ -17,17 +17,17 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The acknowledged writes of a shard that are not yet known to be on every replica that may be promoted: what a failover may
- * take back. Bounded; thread-safe.
+ * A shard's acknowledged writes that are not yet known to be on every promotable replica, so that a failover may take them back.
+ * Limited in size, and thread-safe.
  */
 final class WriteJournal {
-    /* Writes are kept as the bytes of their keys, a few dozen bytes each and no object of their own, in batches that share a
-     * mark and so a position. A batch is let go once all replicas that may be promoted have told that they are past it. When
-     * the lineage changes, the graph of histories tells for each batch whether the new history holds it. A cut within a
-     * batch makes all of it lost: some of its writes may have survived, but none that is lost is taken for alive.
+    /* The journal keeps only the bytes of each write's keys: a few dozen bytes, and no object. The writes of a batch share a mark, and
+     * so a position. The journal drops a batch once all promotable replicas have reported that position. When the lineage changes, the
+     * graph of histories says whether the new history has each batch. If the old history was cut within a batch, the whole batch
+     * counts as lost. Some of its writes may have survived, but no lost write goes unreported.
      *
-     * Of what was let go only the end is remembered. No failover takes it back, as everyone has it; but a server that comes
-     * back with less, and leads, does. */
+     * Of the dropped batches, the journal remembers only the last position. No failover loses them, since every replica has them. But
+     * they are lost if a server comes back with less data and becomes the primary. */
 
     private static final int FIRST_ROOM = 64;
     private static final int BATCH_OVERHEAD = 96;
@@ -83,13 +83,13 @@ final class WriteJournal {
     private long forgotten;
 
     @GuardedBy("this")
-    private @Nullable Position letGo; // everything up to there was on every replica
+    private @Nullable Position letGo; // every replica has held everything up to this position
 
     WriteJournal(long mostBytes) {
         this.mostBytes = mostBytes;
     }
 
-    /** Remembers an acknowledged write. Returns how many keys had to be forgotten for it. */
+    /** Remembers an acknowledged write. Returns how many keys the journal had to forget to make room. */
     synchronized long add(Mark mark, Request request, KeySpec spec, boolean invalidates) {
         Batch batch = batches.peekLast();
         if (batch == null || batch.mark != mark) {
@@ -119,7 +119,7 @@ final class WriteJournal {
         return gone;
     }
 
-    /** Lets go of all that is on every replica: their least offset in the lineage. Returns whether anything is left. */
+    /** Drops the batches up to {@code offset}, which every replica has reached in the lineage. Returns whether any are left. */
     synchronized boolean confirmed(long offset, Lineage lineage) {
         for (Batch batch = batches.peekFirst(); batch != null; batch = batches.peekFirst()) {
             Position position = batch.mark.position();
@@ -130,11 +130,11 @@ final class WriteJournal {
             bytes -= batch.room();
             batches.pollFirst();
         }
-        forgotten = 0; // what was forgotten came before what has just been confirmed
+        forgotten = 0; // the forgotten writes came before those that are confirmed now
         return false;
     }
 
-    /** What the new lineage does not hold, and forgets it; null if nothing is lost. */
+    /** Removes and returns the writes that the new lineage lacks; null if nothing is lost. */
     synchronized @Nullable LostWrites rebased(String shard, Lineage lineage) {
         List<LostWrites.Write> lost = new ArrayList<>();
         boolean fromTheBeginning = batches.isEmpty();
@@ -149,10 +149,10 @@ final class WriteJournal {
                 each.remove();
             }
         }
-        long unknown = fromTheBeginning ? forgotten : 0; // what was forgotten is older than what is remembered
+        long unknown = fromTheBeginning ? forgotten : 0; // forgotten writes are older than all batches
         forgotten -= unknown;
         boolean confirmedToo = letGo != null && !lineage.survives(letGo);
-        letGo = confirmedToo ? null : letGo; // and is told once
+        letGo = confirmedToo ? null : letGo; // so that the loss is reported only once
         return lost.isEmpty() && unknown == 0 && !confirmedToo
                 ? null
                 : new LostWrites(shard, lineage.history(), lost, unknown, confirmedToo);
@@ -167,7 +167,7 @@ final class WriteJournal {
         return batches.isEmpty();
     }
 
-    /** How many bytes it takes, and never more than its bound for longer than one write. */
+    /** The journal's size in bytes. It exceeds the limit only while a write is being added. */
     synchronized long bytes() {
         return bytes;
     }

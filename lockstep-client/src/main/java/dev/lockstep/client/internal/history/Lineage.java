@@ -5,22 +5,22 @@ import dev.lockstep.topology.Position;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The history that the shard's primary stands in, with all the histories that it descends from. Immutable but for what
- * the graph learns; a new primary or history is a new lineage.
+ * The history of a shard's primary, with all histories that it descends from. Immutable, except that the graph keeps learning. A new
+ * primary or a new history makes a new lineage.
  */
 public record Lineage(String history, HistoryGraph graph) {
 
-    /** What became of {@code seen} in this lineage. */
+    /** Whether {@code seen} has survived in this lineage. */
     public HistoryGraph.Fate fate(Position seen) {
         return graph.fate(seen, history);
     }
 
-    /** Whether {@code copy} stands in this lineage and is at or past {@code required}. */
+    /** Whether {@code copy} belongs to this lineage and is at or past {@code required}. */
     public boolean reaches(Position copy, Position required) {
         if (copy.history().equals(required.history()) && copy.history().equals(history)) {
             return copy.offset() >= required.offset();
         }
-        // Along one lineage offsets count on across promotions, so positions in different histories of it compare.
+        // Offsets keep counting across promotions, so positions in different histories of one lineage are comparable.
         return survives(copy) && survives(required) && copy.offset() >= required.offset();
     }
 

@@ -6,24 +6,24 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A moment on one connection, whose position becomes known with the next {@code INFO replication} on it.
+ * A moment on one connection. Its position becomes known with the next {@code INFO replication} on that connection. Thread-safe.
  *
- * <p>All calls that are answered between two of those share one mark, so remembering what a session has seen costs a
- * reference. The position is an upper bound: it may include writes of others that came a little later. Thread-safe.
+ * <p>All calls that are answered between two INFOs share one mark, so a session needs only a reference to remember what it has seen.
+ * The position is an upper bound: it may include slightly later writes of other clients.
  */
 public final class Mark {
 
-    /** Which connection to the primary it was taken on; later ones have greater numbers. */
+    /** The number of the connection to the primary. Later connections have greater numbers. */
     private final long epoch;
-    /** Which moment on that connection; later ones have greater numbers. */
+    /** The number of the moment on that connection. Later moments have greater numbers. */
     private final long sequence;
 
-    /** What all floors hold of it that have seen no replica: one for all, as a busy connection raises them with every answer. */
+    /** The cell that all floors without a replica's position share, since a busy connection raises a floor with every reply. */
     final Floor.Cell alone = new Floor.Cell(this, null);
 
     private long reportedAt;
     private boolean reported;
-    private volatile @Nullable Position position; // written after them
+    private volatile @Nullable Position position; // written after the two fields above
     private volatile boolean settled;
     private @Nullable List<Runnable> waiting;
 
@@ -41,33 +41,33 @@ public final class Mark {
         return epoch != other.epoch ? epoch > other.epoch : sequence > other.sequence;
     }
 
-    /** The position, or null while it is not known, or if it never will be. */
+    /** The position; null while it is unknown, which may be for ever. */
     @Nullable
     public Position position() {
         return position;
     }
 
-    /** Whether nothing more will be learnt about it. */
+    /** Whether the mark has its position, or will never get one. */
     public boolean isSettled() {
         return settled;
     }
 
-    /** Whether its position was told before a time: what is asked later is answered by a server that has executed all of it. */
+    /** Whether the position was reported before this time. The server had then executed all that the mark covers. */
     boolean wasReportedBefore(long time) {
         return position != null && reported && reportedAt - time < 0;
     }
 
-    /** Settles it: with its position, or with null if the connection was lost before one was told. */
+    /** Settles the mark with its position, or with null if the connection was lost before the server reported one. */
     public void settle(@Nullable Position found) {
         settle(found, false, 0);
     }
 
-    /** Settles it with the position that has been told now. */
+    /** Settles the mark with a position that the server has just reported. */
     public void settle(@Nullable Position found, long now) {
         settle(found, true, now);
     }
 
-    /** Settles it as another one that is settled, and was taken later. */
+    /** Settles the mark like a later mark that is settled already. */
     public void settleLike(Mark other) {
         settle(other.position, other.reported, other.reportedAt);
     }
@@ -90,7 +90,7 @@ public final class Mark {
         }
     }
 
-    /** Runs {@code action} when the mark is settled; at once if it is. */
+    /** Runs the action when the mark is settled; at once if it is settled already. */
     public void whenSettled(Runnable action) {
         synchronized (this) {
             if (!settled) {

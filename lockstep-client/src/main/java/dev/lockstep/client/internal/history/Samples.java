@@ -7,10 +7,10 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Where the primary stood when: what makes "not older than 50 ms" a question of offsets. Thread-safe.
+ * The primary's recent positions with their times. They turn "not older than 50 ms" into a comparison of offsets. Thread-safe.
  *
- * <p>A position that the primary told in answer to a question asked at time t includes every write that was acknowledged
- * before t. So a replica at or past it misses no write older than t.
+ * <p>If the client asks for the position at time t, the reply includes every write that was acknowledged before t. So a replica at or
+ * past that position lacks no write older than t.
  */
 public final class Samples {
 
@@ -34,7 +34,7 @@ public final class Samples {
         toRun.forEach(Runnable::run);
     }
 
-    /** The least demanding position that includes every write acknowledged before {@code time}; null if none is known. */
+    /** The lowest known position that includes every write acknowledged before {@code time}; null if there is none. */
     public synchronized @Nullable Position covering(long time) {
         for (Sample sample : samples) {
             if (sample.askedAt() - time >= 0) {
@@ -44,13 +44,13 @@ public final class Samples {
         return null;
     }
 
-    /** Whether the primary is known to have come as far as {@code position}. */
+    /** Whether the primary is known to have reached {@code position}. */
     public synchronized boolean reach(Position position, @Nullable Lineage lineage) {
         Sample last = samples.peekLast();
         return last != null && lineage != null && lineage.reaches(last.position(), position);
     }
 
-    /** Forgets everything: positions of a former primary say nothing about the writes that its successor has taken. */
+    /** Forgets all samples, since a former primary's positions say nothing about the writes of its successor. */
     synchronized void clear() {
         samples.clear();
     }

@@ -25,14 +25,14 @@ import java.util.concurrent.CancellationException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One sending of one command on one connection. What the user holds is never given to Lettuce, so a call can be sent
- * again, and a late reply of an earlier sending changes nothing.
+ * One try to send one command on one connection. Confined to the connection's event loop once it is written.
  *
- * <p>Confined to its connection's event loop once written.
+ * <p>Lettuce gets the attempt, and never the application's command. So the client can send a call again, and a late reply to an
+ * earlier attempt changes nothing.
  */
 public final class Attempt implements RedisCommand<Object, Object, Object> {
 
-    /** Outputs that take a reply in one step: a reply that breaks off leaves no trace in them. */
+    /** The outputs that take a reply in one step, so that an incomplete reply leaves no trace in them. */
     private static final Set<Class<?>> ONE_STEP = Set.of(
             ValueOutput.class,
             StatusOutput.class,
@@ -42,10 +42,10 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
             ByteArrayOutput.class,
             KeyOutput.class);
 
-    /** The user's call; null for what the client sends on its own behalf. */
+    /** The application's call; null for one of the client's own commands. */
     public final @Nullable Call call;
 
-    /** Takes the reply to one of the client's own commands; null for a user's call. */
+    /** Takes the reply to one of the client's own commands; null for an application's call. */
     final @Nullable Own own;
 
     public final NodeLink link;
@@ -61,15 +61,15 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
     @Nullable
     Attempt before;
 
-    /** {@link System#nanoTime()} when it was written. */
+    /** When the link wrote the attempt, by the scheduler's clock. */
     public long sentAt;
-    /** The moment on the primary that its answer belongs to; set when written. */
+    /** The moment on the primary that the reply belongs to. Only the primary's lane and the blocking lane set it. */
     @Nullable
     public Mark mark;
-    /** What a replica had applied at most when it answered; set when judged. */
+    /** An upper bound for the position that the reply shows. Replicas' lanes and the tracked lane set it instead of a mark. */
     @Nullable
     public Position seen;
-    /** Run when the caller's output is filled and before the caller sees it; null for nothing. */
+    /** Runs after the caller's output is filled and before the caller sees it; may be null. */
     @Nullable
     public Runnable beforeDelivery;
 
@@ -78,7 +78,7 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
         call.queuedOn = link;
     }
 
-    /** An attempt of the client's own, whose reply or loss {@code own} is told. */
+    /** An attempt of one of the client's own commands. {@code own} learns of its reply or its loss. */
     public Attempt(RedisCommand<?, ?, ?> command, NodeLink link, Own own) {
         this(null, own, command, link, command.getOutput());
     }
@@ -88,14 +88,14 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
         return new Attempt(OwnCommand.text(CommandType.INFO, "replication"), link, own);
     }
 
-    /** Who sent something on the client's own behalf. Called on the event loop, one of the two, once. */
+    /** The sender of one of the client's own commands. The link calls one of the two methods, once, on the event loop. */
     public interface Own {
         void answered(Attempt attempt);
 
         default void lost() {}
     }
 
-    /** Nobody wants to know what became of it. */
+    /** Ignores the outcome. */
     public static final Own NOBODY = attempt -> {};
 
     @SuppressWarnings("unchecked") // Lettuce decodes into the output without looking at its type parameters
@@ -124,7 +124,7 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
         return output;
     }
 
-    @SuppressWarnings("NullAway") // the only way to take an earlier attempt's error back
+    @SuppressWarnings("NullAway") // the only way to clear an earlier attempt's error
     private static void clearError(CommandOutput<?, ?, ?> output) {
         output.setError((String) null);
     }
@@ -136,23 +136,23 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
         return error() != null || text == null ? null : ReplicationInfo.parse(text.toString());
     }
 
-    /** The server's error line, or null if it answered otherwise. */
+    /** The server's error line; null if the reply is no error. */
     @Nullable
     public String error() {
         return output.getError();
     }
 
-    /** How many bytes it takes on the wire; of the client's own, which are all short, not counted. */
+    /** The command's bytes on the wire; 0 for the client's own commands, which are short. */
     int length() {
         return call == null ? 0 : call.request.length();
     }
 
-    /** Whether any of it may have reached the server. False is certain. */
+    /** Whether any byte may have reached the server. If false, the command was certainly not sent. */
     public boolean mayHaveBeenSent() {
         return encoded;
     }
 
-    /** Gives its reply to the caller, who sees it only now. */
+    /** Gives the reply to the caller, which sees it only now. */
     public void deliver() {
         if (call == null || !call.claim()) {
             return;
@@ -166,7 +166,7 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
                     recording.replay(target);
                 }
             } catch (Throwable e) {
-                unreadable = e; // thrown on, it would cost all others their connection
+                unreadable = e; // throwing it would close the connection that all callers share
             }
         }
         if (unreadable != null) {
@@ -179,7 +179,7 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
         command.complete();
     }
 
-    /** Whether a key that does not exist, or one of them, would have got the same answer. */
+    /** Whether the reply would be the same if the key, or one of the keys, did not exist. */
     public boolean isBare() {
         if (recording != null) {
             return recording.isBare()
@@ -191,7 +191,7 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
         return output.hasError()
                 || value == null
                 || value.equals(0L)
-                || value.equals(-2L) // TTL and its like
+                || value.equals(-2L) // the TTL of a missing key
                 || (value.equals(-1L) && isA(CommandType.BITPOS))
                 || value.equals(false)
                 || value.equals("")
@@ -203,7 +203,7 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
         return command.getType().toString().equalsIgnoreCase(type.toString());
     }
 
-    /** Lets go of the call: whatever is still answered goes nowhere. */
+    /** Detaches the attempt from its call, so that a late reply is discarded. */
     void abandon() {
         settled = true;
         output = nowhere();
@@ -246,7 +246,7 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
         return true;
     }
 
-    /** What the {@link #ONE_STEP} outputs throw at a reply of another type. */
+    /** Whether a {@link #ONE_STEP} output throws this exception when the reply has another type. */
     private static boolean isOfOutput(Throwable cause) {
         return cause instanceof UnsupportedOperationException || cause instanceof NumberFormatException;
     }

@@ -8,14 +8,13 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 
-/** Keeps a write that was sent and never answered from being executed after a later one. Thread-safe. */
+/** Keeps an unanswered write from being executed after a later one. Thread-safe. */
 public final class Fence {
-    /* A write may sit in the socket of a frozen or slow server. If the same key is written over another connection
-     * meanwhile, the server may execute the old write after the new one, and the older value returns. So before anything is
-     * sent to a process over a new connection, every former connection with unanswered writes to the same process must be
-     * dead at the server: CLIENT KILL ID answers only once it is, whether it still existed (1) or not (0). A process with
-     * another run id has none of our old connections. On a connection that is in use already, the kill goes the way of the
-     * calls, before all later ones. */
+    /* A write may wait in the socket of a frozen or slow server. If another connection writes the same key meanwhile, the server may
+     * execute the old write after the new one, and the old value returns. So before the client sends anything to a process on a new
+     * connection, it kills its former connections with unanswered writes to that process. CLIENT KILL ID replies only once the
+     * connection is dead, whether it still existed (1) or not (0). A process with another run ID has none of the old connections. On a
+     * connection that is in use already, the kill is queued like a call, and so precedes all later calls. */
 
     private static final int PROCESSES_KEPT = 64;
 
@@ -31,7 +30,7 @@ public final class Fence {
         openByProcess.computeIfAbsent(link.runId(), process -> new HashSet<>()).add(link.connectionId());
     }
 
-    /** Kills our former connections at {@code link}'s process; false if the server does not allow that. */
+    /** Kills the client's former connections to the link's process. The result is false if the server does not allow that. */
     public CompletableFuture<Boolean> close(NodeLink link) {
         Set<Long> old;
         synchronized (this) {
@@ -51,7 +50,7 @@ public final class Fence {
         Attempt.Own kill = new Attempt.Own() {
             @Override
             public void answered(Attempt attempt) {
-                dead.complete(attempt.error() == null); // else NOPERM
+                dead.complete(attempt.error() == null); // the usual error is NOPERM
             }
 
             @Override

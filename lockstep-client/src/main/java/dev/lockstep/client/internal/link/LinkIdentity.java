@@ -1,9 +1,9 @@
 package dev.lockstep.client.internal.link;
 
 /**
- * Which connection of which server process: what it takes to have it killed there, and only it.
+ * Identifies one connection of one server process, so that {@code CLIENT KILL} hits no other.
  *
- * @param runId the process's id, new at each start of a server
- * @param connectionId the server's id of the connection, never used twice by one process
+ * @param runId the process's ID, which changes at each start of the server
+ * @param connectionId the server's ID of the connection, which one process never uses twice
  */
 public record LinkIdentity(String runId, long connectionId) {}

@@ -5,19 +5,17 @@ import java.util.List;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
-/**
- * The attempts that wait to be written on one link: any thread adds one, the event loop takes all, in the order they came.
- */
+/** The attempts that wait to be written on one link. Any thread may add one, and the event loop takes all of them in order. */
 final class Outbox {
-    /* A stack linked through the attempts themselves, taken whole and turned round: one compare-and-set per attempt, and no
-     * allocation. Closing puts an end mark in place of the stack, so that an attempt is either taken by the last takeAll() or
-     * refused, never forgotten. */
+    /* The outbox is a stack that is linked through the attempts themselves. The event loop takes it whole and reverses it. That costs
+     * one compare-and-set for each attempt, and no allocation. Closing replaces the stack with an end mark, so an attempt is either
+     * taken by close() or refused, and never forgotten. */
 
     private static final Object CLOSED = new Object();
 
     private final AtomicReference<@Nullable Object> newest = new AtomicReference<>();
 
-    /** Adds the attempt as the last; false if closed. An attempt is added once in its life. */
+    /** Appends the attempt; false if the outbox is closed. An attempt may be added only once. */
     @SuppressWarnings("ReferenceEquality") // the end mark is one object
     boolean add(Attempt attempt) {
         Object before;
@@ -31,7 +29,7 @@ final class Outbox {
         return true;
     }
 
-    /** Adds all as the last, in order and with nothing between them; false if closed, and none is taken. Not to be empty. */
+    /** Appends one or more attempts in order, with nothing between them. False if the outbox is closed, and has taken none. */
     @SuppressWarnings("ReferenceEquality") // the end mark is one object
     boolean addAll(List<Attempt> attempts) {
         for (int i = 1; i < attempts.size(); i++) {
@@ -48,12 +46,12 @@ final class Outbox {
         return true;
     }
 
-    /** Moves everything to {@code target}, which is empty. */
+    /** Moves all attempts to {@code target}, which must be empty. */
     void takeAll(List<Attempt> target) {
         empty(null, target);
     }
 
-    /** Moves everything to {@code target}, which is empty, and refuses what comes from now on. */
+    /** Moves all attempts to {@code target}, which must be empty, and refuses later ones. */
     void close(List<Attempt> target) {
         empty(CLOSED, target);
     }

@@ -14,13 +14,10 @@ import java.util.concurrent.ConcurrentHashMap;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * The question to each server, once per process, whether it has settings under which replication offsets do not tell what
- * data it holds. Thread-safe.
- */
+/** Asks each server process once for the settings under which its replication offset misrepresents its data. Thread-safe. */
 final class SettingsCheck {
-    /* repl-diskless-load flush-before-load: a replica whose full copy breaks off has lost its old data and still tells its
-     * old offset. replica-ignore-maxmemory no: a replica removes keys by itself, at offsets at which its primary has them. */
+    /* With "repl-diskless-load flush-before-load", a replica whose full sync breaks off has lost its data, but reports its old offset.
+     * With "replica-ignore-maxmemory no", a replica evicts keys that its primary still has at the same offset. */
 
     private static final Logger log = LoggerFactory.getLogger(SettingsCheck.class);
 
@@ -44,7 +41,7 @@ final class SettingsCheck {
         this.events = events;
     }
 
-    /** Asks the process at the other end, unless it was asked before. */
+    /** Asks the link's process, unless the client has asked it before. */
     void ask(NodeLink link) {
         if (asked.add(link.identity.runId())) {
             RULES.forEach(rule -> link.send(question(rule), attempt -> judge(rule, attempt)));

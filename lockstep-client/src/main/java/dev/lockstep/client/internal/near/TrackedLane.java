@@ -22,11 +22,10 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The way to a shard's primary for reads whose values are kept: one connection, on which the primary also tells what has
- * changed.
+ * The lane for the reads of near caches: one link to a shard's primary, on which the primary also sends invalidations. Thread-safe.
  *
- * <p>There is one while anybody keeps values, and there is a primary. What cannot go this way goes the usual one, and its
- * value is not kept. Thread-safe.
+ * <p>The link exists while there are a near cache and a primary. A read that cannot use it takes the usual lanes, and its value is not
+ * kept.
  */
 public final class TrackedLane implements TrackingPeriod.Shard {
 
@@ -90,19 +89,19 @@ public final class TrackedLane implements TrackingPeriod.Shard {
         return floor.isCoveredBy(report, floor.allKeys());
     }
 
-    /** Sends a read; false if there is no connection for it. */
+    /** Sends a read; false if the lane has no usable link. */
     public boolean send(Call call) {
         NodeLink to = usable;
         if (to == null) {
             return false;
         }
         if (call.floor(shard.history).unknown(call.bucket) != null) {
-            primary.demand(); // what is kept is worth little until the position is known
+            primary.demand(); // no kept value can serve this session until the position is known
         }
         return to.send(call);
     }
 
-    /** The primary may be another one, or there may be somebody, or nobody, who keeps values. */
+    /** Opens or closes the link after the primary has changed, or after a near cache has come or gone. */
     public void follow() {
         NodeLink left = null;
         TrackedTraffic ended = null;
@@ -171,7 +170,7 @@ public final class TrackedLane implements TrackingPeriod.Shard {
         }
     }
 
-    /** What the user of the servers can do something about; once for each reason. */
+    /** Warns of a problem that the servers' operator can fix. Does not repeat the last warning. */
     void warn(String why) {
         if (!why.equals(refusal)) {
             refusal = why;
@@ -179,7 +178,7 @@ public final class TrackedLane implements TrackingPeriod.Shard {
         }
     }
 
-    /** The connection is good for nothing. */
+    /** Closes a link that cannot serve near caches. */
     void unusable(NodeLink from, String why) {
         log.debug("{} is left: {}", from, why);
         from.close();
@@ -220,7 +219,7 @@ public final class TrackedLane implements TrackingPeriod.Shard {
         }
     }
 
-    /** Nobody will tell of changes of what this read brings: it goes the usual way. */
+    /** Sends the read through the usual lanes. Its value is not kept, since no invalidation would come for it. */
     void elsewhere(Call call) {
         if (!call.isDone()) {
             call.keep = null;

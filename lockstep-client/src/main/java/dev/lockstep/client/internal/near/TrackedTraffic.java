@@ -20,18 +20,18 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The traffic on one connection to a primary that tells of changes: reads whose values are kept, each with its time to live,
- * and behind each batch a report of where the primary stands.
+ * The traffic on one link on which a primary sends invalidations. A {@code PTTL} follows each read, and an {@code INFO replication}
+ * follows each batch.
  *
- * <p>Confined to the link's event loop but for {@link #beat} and {@link #end}.
+ * <p>Confined to the link's event loop, except for {@link #beat} and {@link #end}.
  */
 final class TrackedTraffic implements NodeLink.Traffic {
 
     private static final Logger log = LoggerFactory.getLogger(TrackedTraffic.class);
 
-    /** What PTTL says of a key that does not expire. */
+    /** PTTL's reply for a key that does not expire. */
     private static final long FOR_EVER = -1;
-    /** What it says of a key that does not exist. */
+    /** PTTL's reply for a key that does not exist. */
     private static final long NO_KEY = -2;
 
     private static final long UNKNOWN = -3;
@@ -43,7 +43,7 @@ final class TrackedTraffic implements NodeLink.Traffic {
     private final ArrayDeque<Batch> batches = new ArrayDeque<>();
     private volatile boolean beating;
 
-    /** Reads that were written together, and the report behind them. */
+    /** Reads that were written together. Takes the reply to the INFO that follows them. */
     private final class Batch implements Attempt.Own {
 
         final TrackingPeriod period = tracking.period();
@@ -63,7 +63,7 @@ final class TrackedTraffic implements NodeLink.Traffic {
         }
     }
 
-    /** One read, with the question for how long its value will live behind it. */
+    /** One read. Takes the reply to the PTTL that follows it. */
     private final class Read implements Attempt.Own {
 
         final Attempt attempt;
@@ -81,7 +81,7 @@ final class TrackedTraffic implements NodeLink.Traffic {
             this.moves = lane.owner.moves(call.slot);
         }
 
-        /** The second question. The first one has been answered before. */
+        /** The reply to the PTTL has arrived, after the reply to the read. */
         @Override
         public void answered(Attempt ttl) {
             @Nullable Object millis = ttl.getOutput().get();
@@ -95,8 +95,8 @@ final class TrackedTraffic implements NodeLink.Traffic {
         }
 
         /**
-         * Whether the value may be kept. That a key does not exist may not where slots move: it may come to exist on the
-         * other side while its slot is on the way, and nobody tells.
+         * Whether the cache may keep the value. In a Redis Cluster it may not keep the absence of a key: while the slot moves, the key
+         * may be created on the importing node, which sends no invalidation here.
          */
         boolean mayBeKept() {
             boolean exists = ttlMillis >= FOR_EVER;
@@ -104,7 +104,7 @@ final class TrackedTraffic implements NodeLink.Traffic {
             return attempt.error() == null && (exists || lacks);
         }
 
-        /** The call goes on as if nobody had wanted to keep its value. */
+        /** Sends the call again as a plain read. */
         void elsewhere() {
             if (!gone) {
                 gone = true;
@@ -120,27 +120,27 @@ final class TrackedTraffic implements NodeLink.Traffic {
         this.tracking = new Tracking(lane, trackers.reports());
     }
 
-    /** Has the primary asked where it stands, unless it is being asked already. */
+    /** Asks the primary for its position, unless an INFO is in flight already. */
     void beat(NodeLink link) {
         beating = true;
         link.wake();
     }
 
-    /** Nothing that came over the connection is believed any more. */
+    /** Invalidates all values that were read on this link, now and later. */
     void end() {
         if (tracking.end()) {
             trackers.lost();
         }
     }
 
-    /** The server has told that keys have changed; null for all of them. */
+    /** Takes an invalidation message; null stands for all keys. */
     void changed(@Nullable List<ByteBuffer> keys) {
         try {
             if (keys != null) {
                 keys.forEach(trackers::changed);
                 return;
             }
-        } catch (RuntimeException e) { // a bug, but nothing old must come of it
+        } catch (RuntimeException e) { // a bug, but it must not cause a stale read
             log.error("An invalidation could not be passed on, so the near cache drops all its values", e);
         }
         tracking.everythingChanged();
@@ -173,7 +173,7 @@ final class TrackedTraffic implements NodeLink.Traffic {
         batches.add(batch);
     }
 
-    /** What a node answers that is not responsible, or not any more, does not count. */
+    /** Sends the read elsewhere if the node has redirected it, or is no primary. */
     @Override
     public void replied(Attempt attempt, Call call, NodeLink link) {
         String error = attempt.error();
@@ -199,7 +199,7 @@ final class TrackedTraffic implements NodeLink.Traffic {
         if (info.role() != Role.PRIMARY) {
             lane.unusable(link, "it says that it is a replica");
         } else if (!sound) {
-            lane.primary.sample(); // it may have a new history that calls do not know of yet
+            lane.primary.sample(); // the primary may have a new history that its lane does not know yet
         }
     }
 

@@ -6,7 +6,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicLong;
 
-/** The readers of one Lockstep who keep values, and are told of changes together. Thread-safe. */
+/** The near caches of one client. Each of them gets every invalidation. Thread-safe. */
 public final class Trackers {
 
     private static final long LONGEST = TimeUnit.SECONDS.toNanos(1);
@@ -47,22 +47,21 @@ public final class Trackers {
         return readers.isEmpty();
     }
 
-    /** How often primaries must be asked where they stand, so that no lease ends while one answers in half of it. */
+    /** How often the lanes ask primaries for their position. No lease ends while a primary answers within half of the lease. */
     long beatNanos() {
         return beatNanos;
     }
 
-    /** How many reports primaries have made. */
+    /** Counts the reports of all primaries. */
     public AtomicLong reports() {
         return reports;
     }
 
-    /** The key has changed. */
     void changed(ByteBuffer key) {
         readers.forEach(reader -> reader.changed(key.duplicate()));
     }
 
-    /** All that came over one connection is worth nothing any more. */
+    /** All values that were read on one link are no longer valid. */
     void lost() {
         readers.forEach(Reader::lost);
     }

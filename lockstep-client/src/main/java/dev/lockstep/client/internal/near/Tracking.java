@@ -10,9 +10,9 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What is known of one connection on which a primary tells of changes: its present period, and why there is another one.
+ * The present {@link TrackingPeriod} of one link, and the rules for when the next one begins.
  *
- * <p>Called in the order in which things arrive on the connection; only {@link #end} may come from elsewhere.
+ * <p>Its methods must be called in the order in which messages arrive on the link. Only {@link #end} may come from another thread.
  */
 public final class Tracking {
 
@@ -23,19 +23,19 @@ public final class Tracking {
     @GuardedBy("this")
     private boolean ended;
 
-    /** @param reports how many were made, on all connections together */
+    /** @param reports counts the reports of all primaries, on all connections */
     public Tracking(TrackingPeriod.Shard shard, AtomicLong reports) {
         this.shard = shard;
         this.reports = reports;
         this.period = new TrackingPeriod(shard);
     }
 
-    /** In which what is now asked for will be worth something. */
+    /** The period that a read belongs to if it is sent now. */
     public TrackingPeriod period() {
         return period;
     }
 
-    /** Everything may have changed. What was asked for before is not worth keeping either. */
+    /** Begins a new period, since any key may have changed. The values of reads in flight are not valid either. */
     public synchronized void everythingChanged() {
         period.end();
         if (!ended) {
@@ -44,10 +44,10 @@ public final class Tracking {
     }
 
     /**
-     * The node told where it stands.
+     * Takes the node's reply to an {@code INFO replication}.
      *
-     * @param askedAt when it was asked
-     * @return its report if it is the primary that calls are sent to, so that what it answered before counts; else null
+     * @param askedAt when the client asked
+     * @return the report if the node is the primary that gets the calls, so that its earlier replies count; null otherwise
      */
     public TrackingPeriod.@Nullable Report reported(ReplicationInfo info, long askedAt) {
         TrackingPeriod.Report before = period.latest();
@@ -60,13 +60,13 @@ public final class Tracking {
         if (!primary || lineage == null || !lineage.history().equals(history)) {
             return null;
         }
-        Position position = new Position(lineage.history(), info.position().offset()); // the same text, to compare fast
+        Position position = new Position(lineage.history(), info.position().offset()); // one String, for fast equals
         TrackingPeriod.Report report =
                 new TrackingPeriod.Report(position, info.backlogActive(), lineage, askedAt, reports.incrementAndGet());
         return period.renew(report) ? report : null;
     }
 
-    /** Nothing more is believed that comes over the connection; false if that was so before. */
+    /** Ends the last period, so that no value from this link is valid any more. False if it had ended already. */
     public synchronized boolean end() {
         boolean first = !ended;
         ended = true;

@@ -15,15 +15,15 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
-/** Calls that are made together, and waited for together. Each is a call of its own, with all that its view promises. */
+/** Calls that are sent together and awaited together. Each is a separate call, with all promises of its view. */
 public final class Batch {
 
     private final CommandPath path;
     private final CallQueue queue;
     private final List<Batched<?, ?, ?>> all = new ArrayList<>();
     private final List<Batched<?, ?, ?>> accepted = new ArrayList<>();
-    private final List<Request> requests = new ArrayList<>(); // of the accepted ones
-    private final AtomicInteger open = new AtomicInteger(1); // and one until all are made
+    private final List<Request> requests = new ArrayList<>(); // those of the accepted commands
+    private final AtomicInteger open = new AtomicInteger(1); // one extra until all calls are sent
     private final CountDownLatch done = new CountDownLatch(1);
     private final Runnable ended = this::ended;
     private boolean readsReplicas;
@@ -34,7 +34,7 @@ public final class Batch {
         this.queue = queue;
     }
 
-    /** Encodes it at once: nothing is as near to the processor as what was just made. */
+    /** Encodes the command at once, while it is still in the processor's cache. */
     public void add(RedisCommand<?, ?, ?> command) {
         CommandTraits traits = CommandPath.checkShareable(command);
         Batched<?, ?, ?> call = new Batched<>(command, ended);
@@ -57,7 +57,7 @@ public final class Batch {
         }
     }
 
-    /** Makes all calls, in order, and waits for their ends. What failed has its exception in its place. */
+    /** Sends all calls in order, and waits until they have ended. A failed call has its exception in the place of its reply. */
     public List<@Nullable Object> run() {
         if (mayOvertake) {
             for (int i = 0; i < accepted.size(); i++) {
@@ -68,7 +68,7 @@ public final class Batch {
         }
         ended();
         try {
-            done.await(); // each call ends within its time
+            done.await(); // each call ends within its timeout
         } catch (InterruptedException e) {
             all.forEach(Batched::cancel);
             Thread.currentThread().interrupt();

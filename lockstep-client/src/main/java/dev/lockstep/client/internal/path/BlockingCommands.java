@@ -30,7 +30,7 @@ final class BlockingCommands {
         this.primary = primary;
     }
 
-    /** Never fails: if no server tells, the command counts as a plain write. */
+    /** Never fails. If no server answers, the command counts as a plain write. */
     CompletableFuture<CommandTraits> traitsOf(ProtocolKeyword type) {
         String name = type.toString().toUpperCase(Locale.ROOT);
         CompletableFuture<CommandTraits> known = byName.get(name);

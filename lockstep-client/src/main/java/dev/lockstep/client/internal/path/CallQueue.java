@@ -86,7 +86,7 @@ final class CallQueue {
         wake();
     }
 
-    /** Ends the calls that wait, here or in a server: closing its connection is how a caller stops a consumer. */
+    /** Fails the calls that wait here or block in a server, since an application stops a consumer by closing its connection. */
     void close(CommandPath path) {
         List<Turn> unsent;
         List<Turn> sent;
@@ -121,7 +121,7 @@ final class CallQueue {
         return turn.traits.isDone() && (running == 0 || (lane != Lane.BLOCKING && laneOf(turn) == lane));
     }
 
-    /** A read follows earlier calls to the primary, so that reads and writes by turns need no round trip each. */
+    /** A read follows earlier calls to the primary, so that alternating reads and writes do not need a round trip each. */
     @GuardedBy("this")
     private Lane laneOf(Turn turn) {
         if (turn.traits.join().blocks(turn.request)) {

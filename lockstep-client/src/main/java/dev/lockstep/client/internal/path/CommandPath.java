@@ -21,11 +21,11 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The path that every call takes: refuse what cannot be shared, find the slot, give it a deadline, and hand it to the shard.
+ * The start of every call of a view. It refuses commands that cannot share a connection, finds the slot, sets the deadline, and hands
+ * the call to its shard.
  *
- * <p>From there: {@link ShardRoute#submit} chooses the lane. {@code PrimaryLane} sends in order, or holds; {@code Replicas}
- * finds a copy that is fresh enough; {@code BlockingLane} waits. {@code NodeLink} carries. {@link ShardRoute#answer}
- * remembers what was seen and ends the call. One instance per view.
+ * <p>{@link ShardRoute#submit} then chooses {@code PrimaryLane}, {@code Replicas}, {@code BlockingLane} or {@code TrackedLane}, and a
+ * {@code NodeLink} sends the call. {@link ShardRoute#answer} notes what the session has seen, and ends the call.
  */
 public final class CommandPath {
 
@@ -72,7 +72,7 @@ public final class CommandPath {
         return policy.readsReplicas() && traits.access() == CommandTraits.Access.READ;
     }
 
-    /** Throws, since a failed future would not keep the caller from sending what was to follow a MULTI or a SELECT. */
+    /** Throws, since a failed future would not stop the caller from sending the commands that follow a MULTI or a SELECT. */
     public static CommandTraits checkShareable(RedisCommand<?, ?, ?> command) {
         CommandTraits traits = CommandTraits.of(command);
         if (traits.refusal() != null) {
@@ -82,7 +82,7 @@ public final class CommandPath {
         return traits;
     }
 
-    /** Takes a command over, and tells it of any failure. */
+    /** Submits the command, or fails it if that is not possible. */
     void dispatchOrFail(RedisCommand<?, ?, ?> command, Request request, CommandTraits traits) {
         try {
             if (slots == null) {
@@ -95,7 +95,7 @@ public final class CommandPath {
         }
     }
 
-    /** A call that is never sent. It fails the command when its time is up, unless it is released before. */
+    /** A call that is never sent. It fails the command at the deadline, unless {@link #release} comes first. */
     Call hold(RedisCommand<?, ?, ?> command, Request request, CommandTraits traits) {
         Call call = call(command, request, traits, -1);
         core.deadlines.add(call);
@@ -105,7 +105,7 @@ public final class CommandPath {
         return call;
     }
 
-    /** Sends the command of a held call within the time that is left. False if that is about to end: its outcome should be known. */
+    /** Sends a held call's command with the time that is left. False if too little is left: the call then fails as "not sent". */
     boolean release(Call held, CommandTraits traits, RedisCommand<?, ?, ?> command) {
         Duration left = Duration.ofNanos(held.deadline - core.now());
         if (left.toNanos() <= Deadlines.SWEEP || !held.claim()) {
@@ -116,9 +116,9 @@ public final class CommandPath {
     }
 
     /**
-     * Takes over the commands of one caller, in order; what cannot be done with one of them is told to it.
+     * Submits the commands of one caller in order. A command that cannot be submitted fails alone.
      *
-     * @param requests each as {@link Request#of} encodes it
+     * @param requests the commands as {@link Request#of} encodes them
      */
     void dispatchAll(List<? extends RedisCommand<?, ?, ?>> commands, List<Request> requests) {
         if (slots != null) {
@@ -155,7 +155,7 @@ public final class CommandPath {
     /** Sends the call to the given shard, or to the one that owns its slot. */
     public void submit(Call call, @Nullable ShardRoute shard) {
         core.deadlines.add(call);
-        if (routes.isClosed()) { // asked only now, since closing ends all calls that were added before
+        if (routes.isClosed()) { // checked after the add, since closing ends only the calls added before
             refuseAsClosed(call);
         } else if (shard == null) {
             routes.submit(call);

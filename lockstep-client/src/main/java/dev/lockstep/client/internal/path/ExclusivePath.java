@@ -38,19 +38,19 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** The path of the calls on an exclusive connection: straight to it, each with its deadline, none ever repeated. */
+/** The path of the calls on an exclusive connection. Each goes straight to the socket, has a deadline, and is never repeated. */
 public final class ExclusivePath implements Dispatcher {
 
-    /* A transaction is executed as a whole or not at all. The server sees to that for what it refuses itself; what does not even
-     * get there, since it was refused here, has ended before it was sent, or could not be written, it cannot know. So EXEC is
-     * sent only if everything before it was: that is known on the event loop, at its turn. Otherwise a DISCARD goes in its place. */
+    /* A transaction must run whole or not at all. The server ensures that for the commands that it refuses itself. But it cannot know
+     * of a command that the client refused, that ended before it was sent, or that could not be written. So the event loop sends EXEC
+     * only if it has sent all commands of the transaction, and otherwise sends DISCARD. */
 
-    /** One MULTI with what follows it, until its EXEC or DISCARD. */
+    /** One MULTI and the commands after it, up to its EXEC or DISCARD. */
     private static final class Transaction {
         final Queue<Call> calls = new ConcurrentLinkedQueue<>();
         volatile boolean mayBeExecuted;
 
-        /** What was not sent of it, and why; null as long as there is nothing. */
+        /** Why a command of the transaction was not sent; null while none is missing. */
         volatile @Nullable Throwable gap;
 
         void lacks(Throwable why) {
@@ -61,9 +61,9 @@ public final class ExclusivePath implements Dispatcher {
     }
 
     /**
-     * A call and the transaction that it is part of.
+     * A call and the transaction that it belongs to.
      *
-     * @param transaction null outside of any; the EXEC itself is outside, as its reply is the outcome
+     * @param transaction null outside a transaction. The EXEC counts as outside, since its reply is the outcome
      * @param executes the transaction that an EXEC executes; null for all other commands
      */
     private record Entry(
@@ -84,7 +84,7 @@ public final class ExclusivePath implements Dispatcher {
 
     private final Queue<Entry> pending = new ConcurrentLinkedQueue<>();
     private final AtomicBoolean closing = new AtomicBoolean();
-    private @Nullable Transaction begun; // of the one thread that uses the connection
+    private @Nullable Transaction begun; // confined to the thread that uses the connection
     private volatile boolean dead;
 
     private ExclusivePath(ClientCore core, LinkOpener.Greeted greeted, ShardRoute shard, int slot, Policy policy) {
@@ -225,7 +225,7 @@ public final class ExclusivePath implements Dispatcher {
         });
     }
 
-    /** In the place of an EXEC. */
+    /** Sends a DISCARD instead of the EXEC, and fails the transaction's calls. */
     private void discard(Entry exec, Transaction transaction, Throwable gap) {
         connection.write(OwnCommand.text(CommandType.DISCARD));
         String why =
@@ -240,7 +240,7 @@ public final class ExclusivePath implements Dispatcher {
         exec.call.fail(failure);
     }
 
-    /** Which transaction the command belongs to, seen in the order of the calls. */
+    /** The transaction that the command belongs to. Must be called for each command, in order. */
     private @Nullable Transaction transactionOf(ProtocolKeyword type) {
         if (type == CommandType.MULTI) {
             begun = new Transaction();
@@ -254,7 +254,7 @@ public final class ExclusivePath implements Dispatcher {
         return current;
     }
 
-    /** After a call whose answer may still come, nothing else on the connection could be told apart from its effects. */
+    /** Closes the connection if the call ends without a reply. The command may still run, and affect later calls unnoticed. */
     private void closeWhenUnanswered(RedisCommand<?, ?, ?> command) {
         if (command instanceof CompletableFuture<?> future) {
             future.whenComplete((result, failure) -> {
@@ -284,7 +284,7 @@ public final class ExclusivePath implements Dispatcher {
         });
     }
 
-    /** On the event loop, before the caller learns of the answer: what it wrote must be seen by session reads. */
+    /** Runs on the event loop before the caller gets the reply, so that the session's later reads see the write. */
     private void answered(Entry entry, ObservedCommand<?, ?, ?> reply) {
         Call call = entry.call;
         String error = reply.reply().getError();
@@ -297,12 +297,12 @@ public final class ExclusivePath implements Dispatcher {
             return;
         }
         if (entry.transaction != null) {
-            reply.deliver(); // queued; the EXEC's answer counts
+            reply.deliver(); // the command is only queued; the reply to EXEC counts
             return;
         }
         Mark mark = shard.primary.nowOn(identity.runId());
         if (mark == null) {
-            call.floor(shard.history).lose(); // it was executed by a node that is not the primary any more
+            call.floor(shard.history).lose(); // the node that executed the call is no longer the primary
         } else {
             Floor floor = call.floor(shard.history);
             floor.raise(floor.allKeys(), mark);
@@ -311,7 +311,7 @@ public final class ExclusivePath implements Dispatcher {
             wrote(entry, mark, reply);
         }
         if (call.isDurable() && error == null && (isWrite(call) || entry.executes != null)) {
-            pending.remove(entry); // it is executed: what becomes of the connection does not matter to it
+            pending.remove(entry); // the write is executed, so a loss of the connection must not fail it
             shard.primary.demand();
             shard.commit.await(call, mark, reply::deliver, core.now());
         } else {
@@ -329,7 +329,7 @@ public final class ExclusivePath implements Dispatcher {
         }
     }
 
-    /** The commands that have no place on a shared view change a connection, not data. */
+    /** The commands that a shared view refuses change a connection and no data, so they are no writes. */
     private static boolean isWrite(Call call) {
         return !call.traits.isRead() && call.traits.refusal() == null;
     }
@@ -367,7 +367,7 @@ public final class ExclusivePath implements Dispatcher {
         }
     }
 
-    /** Another process has become the primary: this connection's writes would be lost. */
+    /** Closes the connection if another process has become the primary, since its writes would be lost. */
     private void movedTo(String runId) {
         if (!identity.runId().equals(runId)) {
             close();

@@ -9,12 +9,12 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * The events of keys that one connection for messages wants from a Redis Cluster: each primary tells only of its own, so there
- * is another connection to each other shard. Thread-safe.
+ * Collects the keyspace notifications of a Redis Cluster for one Pub/Sub connection. Each primary sends only those of its own keys, so
+ * this class opens a connection to every other shard. Thread-safe.
  */
 final class KeyEvents<K, V> {
 
-    /** Opens a connection to the primary of a shard, which it follows from then on. */
+    /** Opens a connection that follows the shard's primary. */
     interface Opener<K, V> {
         CompletableFuture<FollowingPubSub<K, V>> open(ShardRoute shard);
     }
@@ -31,9 +31,9 @@ final class KeyEvents<K, V> {
     }
 
     /**
-     * Hears from all shards what is wanted now, and no more from those that are gone. Done when all have heard of it.
+     * Gives every shard the present subscriptions, and disconnects from shards that have left. Completes when all have confirmed.
      *
-     * @param own the shard that the connection itself is at
+     * @param own the shard of the main connection
      */
     synchronized CompletableFuture<Void> spread(List<ShardRoute> shards, ShardRoute own) {
         boolean wanted = main.wantsKeyEvents() && main.isOpen();

@@ -22,7 +22,7 @@ final class KeyTimeouts {
         }
     }
 
-    /** The longest prefix first. */
+    /** Sorted with the longest prefix first. */
     private final List<Limit> limits;
 
     KeyTimeouts(Map<String, Duration> byPrefix) {

@@ -26,10 +26,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The connections for messages, each of which follows the primary of its slot's shard; of some shard, if it has no slot.
+ * The Pub/Sub connections. Each follows the primary of its slot's shard, or of any one shard if it has no slot. Thread-safe.
  *
- * <p>The one kind of connection that Lettuce may restore by itself: subscriptions change nothing when they are repeated.
- * Thread-safe.
+ * <p>Only these connections may reconnect by Lettuce's own means, since a repeated subscription changes nothing.
  */
 public final class PubSubs {
 
@@ -43,18 +42,18 @@ public final class PubSubs {
     private final Routes routes;
     private final List<Following> open = new CopyOnWriteArrayList<>();
 
-    /** One connection, and whom it follows. */
+    /** One connection, and the shard that it follows. */
     private static final class Following {
 
         final int slot;
-        /** Read by Lettuce at each reconnect, so changing its host moves the connection. */
+        /** Lettuce reads the URI at each reconnect, so changing its host moves the connection. */
         final RedisURI uri;
 
         final FollowingPubSub<?, ?> connection;
         volatile ShardRoute shard;
         volatile @Nullable KeyEvents<?, ?> events;
 
-        // Of the timer's thread.
+        // Confined to the timer thread.
         private @Nullable Future<String> ping;
         private long pingedAt;
 
@@ -65,9 +64,7 @@ public final class PubSubs {
             this.shard = shard;
         }
 
-        /**
-         * Asks for a sign of life when it is time to; false if the last one did not come, though the server answers others.
-         */
+        /** Sends a PING if one is due. False if the last one got no reply, although the server answers the topology's probes. */
         boolean beat(long now) {
             Future<String> last = ping;
             if (last != null && now - pingedAt < PING_EVERY) {
@@ -99,17 +96,17 @@ public final class PubSubs {
                         .clientOptions()
                         .mutate()
                         .autoReconnect(true)
-                        // So a subscription waits while the connection is being restored.
+                        // This makes a subscription wait while Lettuce reconnects.
                         .disconnectedBehavior(DisconnectedBehavior.ACCEPT_COMMANDS)
                         .build());
     }
 
-    /** A connection for channels of every kind but those of shards. */
+    /** Opens a connection for all channels except shard channels. */
     public <K, V> StatefulRedisPubSubConnection<K, V> open(RedisCodec<K, V> codec) {
         return open(codec, ANY_SLOT);
     }
 
-    /** A connection for the shard channels of one slot. */
+    /** Opens a connection for the shard channels of one slot. */
     public <K, V> StatefulRedisPubSubConnection<K, V> open(RedisCodec<K, V> codec, int slot) {
         ShardRoute shard = routes.isClosed() ? null : slot == ANY_SLOT ? routes.any() : routes.owner(slot);
         NodeAddress to = shard == null ? null : shard.primary.target();
@@ -128,7 +125,7 @@ public final class PubSubs {
                 following.events = events;
                 connection.onKeyEvents(() -> {
                     CompletableFuture<Void> spread = events.spread(routes.all(), following.shard);
-                    if (!(Thread.currentThread() instanceof FastThreadLocalThread)) { // which may be needed for it
+                    if (!(Thread.currentThread() instanceof FastThreadLocalThread)) { // an event loop must not wait
                         spread.orTimeout(deployment.timeout().toMillis(), TimeUnit.MILLISECONDS)
                                 .exceptionally(e -> null) // the next beat tries again
                                 .join();
@@ -158,11 +155,11 @@ public final class PubSubs {
         open.removeIf(following -> !following.connection.isOpen() && isClosed(following));
         Following following = new Following(slot, uri, connection, shard);
         open.add(following);
-        follow(following); // the primary may have moved while it connected
+        follow(following); // the primary may have changed during the connect
         return following;
     }
 
-    /** The topology has changed. */
+    /** Moves each connection to its present primary, after the topology has changed. */
     public void follow() {
         open.forEach(this::follow);
     }
@@ -171,13 +168,13 @@ public final class PubSubs {
         List<ShardRoute> shards = routes.all();
         ShardRoute owner = following.slot == ANY_SLOT ? following.shard : routes.namedOwner(following.slot);
         if (owner == null) {
-            return; // its slot is nobody's now
+            return; // the slot has no owner now
         }
         ShardRoute shard = shards.contains(owner) ? owner : shards.get(0);
         NodeAddress to = shard.primary.target();
         following.shard = shard;
         if (to != null && !isAt(following.uri, to)) {
-            // It reconnects by itself, there, and subscribes again
+            // Lettuce reconnects to the new address, and subscribes again.
             following.uri.setHost(to.host());
             following.uri.setPort(to.port());
             endpoint(following).disconnect();
@@ -185,8 +182,8 @@ public final class PubSubs {
     }
 
     /**
-     * Makes connections anew that have gone silent: whoever only listens does not notice by himself that a firewall or a load
-     * balancer has forgotten his connection. To be called again and again, by one thread.
+     * Reconnects the connections that have gone silent. A connection that only listens does not notice that a firewall or a load
+     * balancer has dropped it. One thread must call this method periodically.
      */
     public void beat(long now) {
         for (Following following : open) {
@@ -199,7 +196,7 @@ public final class PubSubs {
                     log.info("The connection for messages to {} has gone silent; reconnecting", following.address());
                     endpoint(following).disconnect();
                 }
-            } catch (RuntimeException e) { // it may be closed at this moment; the others are looked at all the same
+            } catch (RuntimeException e) { // the connection may be closing; the others still need their check
                 log.debug("A connection for messages could not be checked", e);
             }
         }

@@ -13,18 +13,18 @@ import java.util.Comparator;
 import java.util.List;
 
 /**
- * One step of a SCAN over all shards of a Redis Cluster, one shard after the other, by name. Its cursor is {@code
- * name-cursor}: the shard that it is in, and the cursor there.
+ * One step of a SCAN over a Redis Cluster, which visits the shards in the order of their names. The application's cursor is
+ * {@code name-cursor}: a shard's name, and that shard's own cursor.
  *
- * @param shard where the step is made
- * @param shards all of them, by name
- * @param cursor the cursor there
+ * @param shard the shard of this step
+ * @param shards all shards, sorted by name
+ * @param cursor the shard's own cursor
  */
 record ShardScan(ShardRoute shard, List<ShardRoute> shards, String cursor) {
 
     private static final String END = "0";
 
-    /** @throws NotSentException if the cursor names a shard that is no more */
+    /** @throws NotSentException if the cursor names no present shard */
     static ShardScan at(String cursor, List<ShardRoute> all) {
         List<ShardRoute> shards = new ArrayList<>(all);
         shards.sort(Comparator.comparing(ShardRoute::name));
@@ -46,14 +46,14 @@ record ShardScan(ShardRoute shard, List<ShardRoute> shards, String cursor) {
         return "shard " + shard.name();
     }
 
-    /** The step with the shard's own cursor. */
+    /** The SCAN command with the shard's own cursor. */
     Request request(List<ByteBuffer> arguments) {
         List<ByteBuffer> own = new ArrayList<>(arguments);
         own.set(0, ByteBuffer.wrap(cursor.getBytes(StandardCharsets.US_ASCII)));
         return Request.of(CommandType.SCAN, own);
     }
 
-    /** Plays the shard's reply with the cursor of the whole iteration. */
+    /** Replays the shard's reply with the cursor of the whole iteration. */
     void play(Part step, CommandOutput<?, ?, ?> target) {
         ByteBuffer told = step.reply().strings().get(0);
         String next = told == null

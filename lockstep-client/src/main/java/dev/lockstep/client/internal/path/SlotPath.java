@@ -24,9 +24,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/**
- * What a command's keys mean in a Redis Cluster: one slot, several that it is cut up for, or none and then one shard or all.
- */
+/** Routes a command in a Redis Cluster by its keys: to one slot, in parts to several, or without keys to one shard or to all. */
 public final class SlotPath {
 
     private static final int KEYS_NAMED = 5;
@@ -39,7 +37,7 @@ public final class SlotPath {
         this.path = path;
     }
 
-    /** @throws RefusedException if its keys belong to several slots and it cannot be cut up */
+    /** @throws RefusedException if the keys belong to several slots and the command cannot be split */
     void dispatch(RedisCommand<?, ?, ?> command, Request request, CommandTraits traits) {
         KeySpec spec = KeySpec.of(command.getType());
         if (spec == KeySpec.FIRST) {
@@ -63,7 +61,7 @@ public final class SlotPath {
         }
     }
 
-    /** The keys, counted from 0, of each slot, in the order of their first keys. */
+    /** The indexes of each slot's keys among all keys. The slots are in the order of their first keys. */
     private static Map<Integer, List<Integer>> bySlot(List<ByteBuffer> arguments, List<Integer> places) {
         Map<Integer, List<Integer>> bySlot = new LinkedHashMap<>();
         for (int key = 0; key < places.size(); key++) {
@@ -73,7 +71,7 @@ public final class SlotPath {
         return bySlot;
     }
 
-    /** Each slot gets its keys, with what follows each of them. */
+    /** Sends one part for each slot, with that slot's keys and their values. */
     private void overSlots(
             RedisCommand<?, ?, ?> command,
             CommandTraits traits,

@@ -7,7 +7,7 @@ import java.net.SocketAddress;
 import java.time.Duration;
 import org.jspecify.annotations.Nullable;
 
-/** The state of one of Lettuce's connections over a view: its timeout, whether it is a pipeline, whether it is closed. */
+/** The state of one Lettuce connection over a view: its timeout, whether it is a pipeline, and whether it is closed. */
 public final class ViewConnection implements Dispatcher {
 
     private final CallQueue queue;
@@ -16,7 +16,7 @@ public final class ViewConnection implements Dispatcher {
     private volatile boolean pipelined;
     private volatile boolean closed;
 
-    /** @param shared whether it is the view's own, which no caller may close or hold up */
+    /** @param shared whether this is the view's own connection, which no caller may close or turn into a pipeline */
     public ViewConnection(CommandPath path, CallQueue queue, boolean shared) {
         this.path = path;
         this.queue = queue;

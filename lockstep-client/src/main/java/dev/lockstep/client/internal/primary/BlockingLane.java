@@ -17,11 +17,7 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Connections for commands that wait in the server: each has one to itself while it waits, and stands in nobody's way.
- *
- * <p>Thread-safe.
- */
+/** The lane for blocking commands. Each has a link to itself while it waits, so it delays no other call. Thread-safe. */
 public final class BlockingLane {
 
     private static final long RETRY = TimeUnit.MILLISECONDS.toNanos(20);
@@ -81,7 +77,7 @@ public final class BlockingLane {
         shard.scheduler.later(RETRY, () -> submit(call));
     }
 
-    /** False if it comes too late, since the lane is closed. */
+    /** Registers a new link. If the lane is closed, closes the link and returns false. */
     private boolean adopt(NodeLink made) {
         synchronized (this) {
             if (!closed) {
@@ -93,7 +89,7 @@ public final class BlockingLane {
         return false;
     }
 
-    /** Another process has become the primary: what waits on the former one would wait for pushes that never come. */
+    /** Closes the links to all processes but this primary. A call on a former primary would wait for pushes that never come. */
     public void movedTo(String runId) {
         List<NodeLink> left;
         synchronized (this) {
@@ -105,7 +101,7 @@ public final class BlockingLane {
         left.forEach(NodeLink::close);
     }
 
-    /** Closes the connections whose calls have ended, so that these take nothing more. */
+    /** Closes the links whose calls have ended, so that their commands pop nothing more. */
     public synchronized void dropEnded() {
         all.forEach(link -> link.run(() -> dropIfEnded(link)));
     }
@@ -147,8 +143,8 @@ public final class BlockingLane {
     }
 
     /**
-     * Closes the connections. If only the shard is no more, what still waits is left to be answered: its server says that
-     * the slot is elsewhere now, or that it is a replica, and then the call goes there.
+     * Closes the links. If only the shard has left the deployment, waiting calls keep theirs. Their server will reply that the slot
+     * has moved or that it is a replica, and the call then goes to the new owner.
      */
     public void close(boolean dissolved) {
         List<NodeLink> left;
@@ -160,7 +156,7 @@ public final class BlockingLane {
         left.forEach(NodeLink::close);
     }
 
-    /** One call at a time. */
+    /** The traffic on a link that carries one call at a time. */
     private final class Turns implements NodeLink.Traffic {
 
         @Override
@@ -187,7 +183,7 @@ public final class BlockingLane {
             }
             Mark mark = primary.nowOn(link.identity.runId());
             if (mark == null) {
-                call.floor(shard.history).lose(); // it came from a node that is not the primary any more
+                call.floor(shard.history).lose(); // the node that answered is no longer the primary
             }
             attempt.mark = mark;
             if (call.isDurable()) {
@@ -198,8 +194,7 @@ public final class BlockingLane {
 
         @Override
         public void silent(NodeLink link, long forNanos) {
-            // It is meant to wait. But once its caller has been told that time is up, nobody wants what it would still
-            // take.
+            // Silence is normal here. But after the call's timeout, the command must not pop anything.
             dropIfEnded(link);
         }
 

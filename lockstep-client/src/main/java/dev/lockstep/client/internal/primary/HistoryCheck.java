@@ -9,30 +9,30 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * In which history the commands on one connection were executed, by what its primary says of itself before and after them.
+ * Finds the history in which the commands on one link ran, from the primary's reports before and after them.
  *
- * <p>Confined to the link's event loop. The clock is an argument.
+ * <p>Confined to the link's event loop. The time is an argument.
  */
 final class HistoryCheck {
-    /* A node of a Redis Cluster keeps its connections while it is demoted and promoted again, with other data; so do others if
-     * nobody cuts them. Nothing that a connection once said therefore holds for good. But a server executes what comes over one
-     * connection in order, and never leads the same history twice: each promotion begins a new one. So a command was executed
-     * in history H if the primary said that it leads H both in the last statement before it and in the next one after it.
+    /* A Redis Cluster node keeps its connections while it is demoted and promoted again, with other data. So do other servers, unless
+     * something closes the connections. No report therefore stays valid for ever. But a server executes one connection's commands in
+     * order, and each promotion begins a new history. So a command ran in history H if both the last report before it and the next
+     * report after it show the node as the primary of H.
      *
-     * Who is content with a belief is answered with the last statement before, if that is young enough: younger than it takes to
-     * demote a node and to promote it again. */
+     * Witness.believed needs only the report before, if that is younger than the time it takes to demote a node and promote it
+     * again. */
 
-    private @Nullable ReplicationInfo last; // null if it did not say that it is a primary
+    private @Nullable ReplicationInfo last; // null if the node did not report that it is a primary
     private long askedAt;
     private boolean begun;
-    private final List<Attempt> waiting = new ArrayList<>(); // answered since the last statement
+    private final List<Attempt> waiting = new ArrayList<>(); // answered since the last report
 
     /** @param before a moment before the connection is made */
     HistoryCheck(long before) {
         askedAt = before;
     }
 
-    /** What the process said when the connection was made, which counts until it says more. */
+    /** Takes the report from the opening of the link, which counts until the next report. */
     void begin(ReplicationInfo greeting) {
         if (!begun) {
             begun = true;
@@ -40,12 +40,12 @@ final class HistoryCheck {
         }
     }
 
-    /** Whether a statement has to be asked for right behind this command. */
+    /** Whether an INFO must follow this command at once. */
     boolean needsReport(Witnessed<?, ?, ?> command, long now) {
         return last == null || !command.believes(now - askedAt);
     }
 
-    /** The command was answered. False if its caller must not see that before the next statement. */
+    /** The command's reply has arrived. False if the caller must not see it before the next report. */
     boolean answered(Witnessed<?, ?, ?> command, Attempt attempt, long now) {
         if (attempt.error() == null && needsReport(command, now)) {
             waiting.add(attempt);
@@ -55,7 +55,7 @@ final class HistoryCheck {
         return true;
     }
 
-    /** The node has said where it stands, or refused to (null). Returns what can be given to its callers now, in order. */
+    /** Takes the node's report, or null if it refused the INFO. Returns the attempts that can be delivered now, in order. */
     List<Attempt> reported(@Nullable ReplicationInfo info, long asked) {
         ReplicationInfo before = last;
         last = info != null && info.role() == Role.PRIMARY ? info : null;
@@ -66,7 +66,7 @@ final class HistoryCheck {
         return waiting.isEmpty() ? List.of() : release(same ? last : null);
     }
 
-    /** The connection is lost: nothing more will be said. */
+    /** The link is lost, so no report will come. Returns the waiting attempts, whose history stays unknown. */
     List<Attempt> lost() {
         return release(null);
     }

@@ -18,7 +18,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The way to one replica, for reads. Thread-safe. */
+/** The lane for reads from one replica. Thread-safe. */
 final class ReplicaLane {
 
     private static final Logger log = LoggerFactory.getLogger(ReplicaLane.class);
@@ -63,13 +63,13 @@ final class ReplicaLane {
         return usable != null;
     }
 
-    /** Whether it is known to have applied what a read requires (null: anything of our lineage will do). */
+    /** Whether the replica is known to have reached the required position. If that is null, any position of the lineage will do. */
     boolean isFresh(@Nullable Position required, Lineage lineage) {
         ReplicationInfo known = known();
         return known != null && lineage.satisfies(known.position(), required);
     }
 
-    /** Whether asking it, or waiting for it, makes sense although it is not known to be fresh. If not, it is probed. */
+    /** Whether a replica that is not known to be fresh is worth asking or waiting for. If it is not, the lane probes it. */
     boolean mayCatchUp(Lineage lineage) {
         ReplicationInfo known = known();
         if (known == null) {
@@ -84,7 +84,7 @@ final class ReplicaLane {
         return false;
     }
 
-    /** Whether its last answer was too old. */
+    /** Whether the replica's last reply was too old. */
     boolean wasBehind() {
         return behind;
     }
@@ -93,7 +93,7 @@ final class ReplicaLane {
         behind = !fresh;
     }
 
-    /** A read has waited for it in vain. */
+    /** A read has waited in vain, so later reads do not wait for this replica until its position changes. */
     void giveUp() {
         ReplicationInfo known = known();
         stuckAt = known == null ? null : known.position();
@@ -104,7 +104,7 @@ final class ReplicaLane {
         return usable == null || of == null ? null : of.known();
     }
 
-    /** The offset up to which it is known to hold everything, if that is part of the lineage; else -1. */
+    /** The replica's last reported offset, if its position belongs to the lineage; -1 otherwise. */
     long applied(Lineage lineage) {
         ReplicationInfo known = known();
         return known != null && lineage.survives(known.position())
@@ -112,13 +112,13 @@ final class ReplicaLane {
                 : -1;
     }
 
-    /** What keeps it from applying more, for people; empty if nothing is known. */
+    /** Why the replica does not catch up, for the message of an exception; empty if no reason is known. */
     String trouble() {
         ReplicationInfo known = known();
         return known == null ? "it does not answer" : known.linkUp() ? "" : "its link to the primary is down";
     }
 
-    /** Has it tell how far it is, so that the group commit hears of it: one question at a time, in its own time if in vain. */
+    /** Asks the replica for its position, for the group commit. Sends one INFO at a time, and backs off while nothing changes. */
     void pursue() {
         NodeLink to = usable;
         ReplicaTraffic of = tenure;
@@ -133,7 +133,7 @@ final class ReplicaLane {
         }
     }
 
-    /** It was asked how far it is; null if it refused to say. */
+    /** Takes the position that the replica has reported; null if it refused the INFO. */
     void reported(@Nullable Position position) {
         inVain = position == null || position.equals(lastPosition) ? inVain + 1 : 0;
         lastPosition = position;
@@ -151,13 +151,13 @@ final class ReplicaLane {
         }
     }
 
-    /** Sends a read; false if the replica cannot be asked now. */
+    /** Sends a read; false if the lane has no usable link. */
     boolean send(Call call) {
         NodeLink to = usable;
         return to != null && to.send(call);
     }
 
-    /** Makes the connection, unless it is there or in the making. */
+    /** Opens the link, unless it is open or being opened. */
     synchronized void connect() {
         if (!wanted || opening || link != null) {
             return;
@@ -194,7 +194,7 @@ final class ReplicaLane {
         }
     }
 
-    /** It holds no data to read now: its data set is being loaded, or it refuses without its primary. */
+    /** Closes the link to a replica that serves no reads now, because it loads its data or has lost its primary. */
     void unusable(NodeLink from, String why) {
         log.debug("Replica {} cannot be read from: {}", address, why);
         from.close();
@@ -214,7 +214,7 @@ final class ReplicaLane {
         boolean was = usable == from;
         if (was) {
             usable = null;
-            pursued.set(false); // what was asked may never be answered
+            pursued.set(false); // the INFO in flight may never be answered
         }
         return was;
     }
@@ -232,7 +232,7 @@ final class ReplicaLane {
         }
     }
 
-    /** A former primary that does not follow the new one yet is no replica to read from; once it does, it reconnects. */
+    /** Listeners learn of a former primary only once it follows the new one, and the lane has a new link to it. */
     private void up(NodeLink from) {
         replicas.owner.replicasChanged();
         report(from, true);

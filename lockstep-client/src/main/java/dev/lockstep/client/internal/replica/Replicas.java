@@ -21,19 +21,15 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
-/**
- * The replicas of a shard, and the search for one that may answer a read.
- *
- * <p>Thread-safe.
- */
+/** The replicas of a shard, and the search for one that may answer a read. Thread-safe. */
 public final class Replicas {
-    /* A read of a session needs a copy that has applied all that the session has seen. A replica known to be that far
-     * answers at once. One that is not known to be may still be: it is asked, together with its offset, and the answer is
-     * thrown away if it was behind. Then replica() asks again until one has caught up, and session() asks the primary.
+    /* A session's read needs a replica that has applied all that the session has seen. A replica that is known to be that far gets the
+     * read at once. Any other may have caught up meanwhile, so the client sends it the read with an INFO, and discards the reply if
+     * the replica was behind. A replica() view then tries again until a replica has caught up, and a session() view asks the primary.
      *
-     * A replica cannot catch up while its link is down, while it stands in a history that is none of ours (a former primary
-     * before it follows the new one), or when it has not moved since a read waited for it in vain. Such a one is not waited
-     * for, only probed, until it has moved. */
+     * A replica cannot catch up while its replication link is down, or while its history is outside the lineage (a former primary that
+     * does not follow the new one yet). The same is assumed if its offset has not moved since a read waited for it in vain. Reads do
+     * not wait for such a replica. The lane only probes it, until it has moved. */
 
     private static final Backoff PAUSE = new Backoff(250, 10_000, TimeUnit.MICROSECONDS);
 
@@ -64,7 +60,7 @@ public final class Replicas {
         this.patienceNanos = patienceNanos;
     }
 
-    /** The topology names these replicas. Those that are not reachable are kept only if they already were. */
+    /** Takes the replicas that the topology names. An unreachable replica keeps its lane, but gets no new one. */
     public void are(List<Node> now) {
         List<ReplicaLane> gone = new ArrayList<>();
         synchronized (this) {
@@ -92,17 +88,17 @@ public final class Replicas {
     }
 
     /**
-     * One replica, and how far it has told that it is.
+     * One replica, and the offset that it has reported.
      *
-     * @param counts whether it may be promoted, so that it counts for durability
-     * @param applied the offset up to which it is known to hold everything, in the present lineage; -1 if that is not known,
-     *     and of every copy while another node is about to be followed as the primary
-     * @param problem what is wrong with it, for people; empty if nothing is known
-     * @param ask has it tell how far it is; does nothing if it cannot be asked
+     * @param counts whether the replica may be promoted, and so counts for durability
+     * @param applied the offset that the replica is known to have reached in the present lineage. It is -1 if that is unknown, and for
+     *     every replica while the topology names another primary than the one that the lane follows
+     * @param problem what is wrong with the replica, for the message of an exception; empty if nothing is known
+     * @param ask asks the replica for its offset; does nothing without a usable link
      */
     public record Copy(NodeAddress address, boolean counts, long applied, String problem, Runnable ask) {}
 
-    /** All replicas of the shard, also those that are down. */
+    /** All replicas of the shard, including those that are down. */
     public List<Copy> copies() {
         List<ReplicaLane> reached = lanes;
         List<Node> those = nodes;
@@ -125,7 +121,7 @@ public final class Replicas {
         return copies;
     }
 
-    /** Finds a copy for the read. */
+    /** Finds a node for the read. */
     public void submit(Call call) {
         switch (call.policy.freshness().level()) {
             case ANY -> askAny(call);
@@ -144,7 +140,7 @@ public final class Replicas {
         }
     }
 
-    /** The copy must have applied what the policy asks for, and everything that came with the slots it has. */
+    /** Requires the replica to have reached the policy's position, and the shard's last arrival of a slot or repair. */
     private void require(Call call, @Nullable Position required) {
         Mark arrival = shard.history.arrival();
         if (arrival == null) {
@@ -160,7 +156,7 @@ public final class Replicas {
 
     private void unknownYet(Call call, Mark mark) {
         if (mark.isSettled()) {
-            askPrimary(call); // the server does not tell its offsets
+            askPrimary(call); // the primary has not reported this position, and never will
             return;
         }
         primary.demand();
@@ -190,7 +186,7 @@ public final class Replicas {
                 }
             });
         } else {
-            askPrimary(call); // whose answer also brings a sample for the next
+            askPrimary(call); // the INFO after this read gives the next read a sample
         }
     }
 
@@ -210,14 +206,14 @@ public final class Replicas {
             if (call.replicasTried == 0 && lane.isUsable()) {
                 hardly = lane;
             }
-            // Who waits asks them in turn; who asks only once does not ask the one that was too old the last time.
+            // A read that waits tries each replica in turn. A read with one try avoids one that was behind last time.
             if (lane.mayCatchUp(lineage)
                     && (maybe == null || (!call.policy.waitForReplica() && maybe.wasBehind() && !lane.wasBehind()))) {
                 maybe = lane;
             }
         }
         if (maybe == null) {
-            maybe = hardly; // it may have recovered since it was heard of last: asking once tells
+            maybe = hardly; // it may have recovered since its last report, so try it once
         }
         if (maybe == null) {
             fallBack(call);
@@ -228,7 +224,7 @@ public final class Replicas {
         }
     }
 
-    /** A replica was asked in vain. */
+    /** Looks for another node, after a replica has failed to answer the read. */
     void again(Call call) {
         if (call.isDone()) {
             return;
@@ -246,7 +242,7 @@ public final class Replicas {
         }
     }
 
-    /** No replica reached what the read requires in all that time: later reads need not wait for the same ones. */
+    /** No replica has reached the read's position in time. Later reads need not wait for the same replicas. */
     private void giveUpOn(Call call) {
         Lineage lineage = shard.history.lineage();
         for (ReplicaLane lane : lanes) {

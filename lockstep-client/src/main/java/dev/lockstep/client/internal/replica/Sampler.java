@@ -6,8 +6,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
- * Keeps the primary's position known while reads of bounded staleness come, so that replicas can answer them without asking
- * the primary first. Thread-safe; idle when nobody wants it.
+ * Polls the primary's position while reads with bounded staleness arrive, so that replicas can answer them without a question to the
+ * primary first. Idle otherwise. Thread-safe.
  */
 final class Sampler {
 
@@ -26,7 +26,7 @@ final class Sampler {
         this.primary = primary;
     }
 
-    /** A read came that may be {@code bound} old: ask a few times in that span, for a while. */
+    /** A read with this staleness bound has arrived. For a while, the sampler asks the primary several times within each bound. */
     void wanted(long boundNanos) {
         interval = Math.max(SHORTEST, Math.min(running.get() ? interval : LONGEST, boundNanos / 4));
         until = scheduler.now() + KEPT_UP;

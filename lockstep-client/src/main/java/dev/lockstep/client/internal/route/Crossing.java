@@ -8,23 +8,19 @@ import dev.lockstep.client.internal.call.HeldCalls;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/**
- * A slot between two owners, or without one: its calls wait here until they can go on, in order.
- *
- * <p>Thread-safe.
- */
+/** A queue for the calls of a slot that is changing its owner, or has none. It passes them on in order. Thread-safe. */
 final class Crossing implements CallDestination {
-    /* A slot changes hands while calls to it are on the way. Those that reached the old owner too late come back (MOVED),
-     * one by one; if newer calls went to the new owner meanwhile, they would overtake them. So:
+    /* A slot may change its owner while calls are in flight. The calls that reach the old owner too late come back one by one (MOVED).
+     * Newer calls that went straight to the new owner would overtake them. So:
      *
-     *   1. The crossing takes the slot's place in the table of owners. Whoever looks the owner up now waits here.
-     *   2. Everybody who had looked it up before has handed over his call to the old owner's lane (DispatchBarrier).
-     *   3. The old owner's lane gives up the calls of the slot that it holds, and all that it sent are answered or given
-     *      back (Evacuation): nothing of this slot is on the way any more.
-     *   4. Once the new owner is known, its copies are only believed if they have applied all that arrived with the slot
-     *      (ShardHistory.slotArrives), and the calls go there: first what came back, then what came here.
+     *   1. The crossing takes the slot's entry in the table of owners. All later calls wait here.
+     *   2. Every thread that had read the old entry hands its call to the old owner's lane (DispatchBarrier).
+     *   3. That lane gives up its held calls of the slot, and the calls that it has sent are answered or come back (Evacuation). No
+     *      call of the slot is in flight any more.
+     *   4. Once the new owner is known, its replicas may answer only if they have all keys that came with the slot
+     *      (ShardHistory.slotArrives). The calls go there: first those that came back, then those that waited here.
      *
-     * TRYAGAIN and CLUSTERDOWN lead through a crossing too, back to the same owner after a pause. */
+     * After TRYAGAIN and CLUSTERDOWN, calls also pass a crossing, which leads back to the same owner after a pause. */
 
     final int slot;
 
@@ -82,7 +78,7 @@ final class Crossing implements CallDestination {
         }
     }
 
-    /** A call that had been sent to the former owner before all that wait here, and was not executed. */
+    /** Takes back a call that the former owner has not executed. It is older than the waiting calls, and so goes before them. */
     void giveBack(Call call) {
         synchronized (this) {
             if (opened == null) {
@@ -94,7 +90,7 @@ final class Crossing implements CallDestination {
         routes.submit(call);
     }
 
-    /** The slot goes to this shard next (null: to nobody yet); false if it has gone to another already. */
+    /** Sets the slot's next owner, or null if there is none yet. False if the crossing has opened already. */
     boolean leadsTo(@Nullable ShardRoute next, String because) {
         synchronized (this) {
             if (opened != null) {
@@ -107,7 +103,7 @@ final class Crossing implements CallDestination {
         return true;
     }
 
-    /** Whether calls may still go to this shard because of it. */
+    /** Whether the shard is the slot's former or next owner, and so may still get calls. */
     synchronized boolean refersTo(ShardRoute shard) {
         return shard.equals(from) || shard.equals(to);
     }
@@ -116,7 +112,7 @@ final class Crossing implements CallDestination {
         return to != null;
     }
 
-    /** Nothing of the slot is on the way to the former owner any more. */
+    /** No call of the slot is in flight to the former owner any more. */
     void evacuated() {
         synchronized (this) {
             evacuated = true;
@@ -124,7 +120,7 @@ final class Crossing implements CallDestination {
         tryOpen();
     }
 
-    /** Stays closed until {@link #resume}. */
+    /** Keeps the crossing closed until {@link #resume}. */
     synchronized void pause() {
         pausing = true;
     }
@@ -145,7 +141,7 @@ final class Crossing implements CallDestination {
             if (next != from) {
                 next.history.slotArrives(next.primary.now());
             }
-            // Under the lock, so that nobody who comes now overtakes those who waited
+            // Under the lock, so that no new call overtakes those that have waited.
             returned.drain(call -> pass(call, next));
             waiting.drain(call -> pass(call, next));
             opened = next;
@@ -158,7 +154,7 @@ final class Crossing implements CallDestination {
         return true;
     }
 
-    /** Where it led to; null while it is closed. */
+    /** The shard that the crossing has opened to; null while it is closed. */
     @Nullable
     ShardRoute opened() {
         return opened;
@@ -175,7 +171,7 @@ final class Crossing implements CallDestination {
         waiting.removeDone();
     }
 
-    /** Takes out all calls. */
+    /** Removes and returns all calls. */
     synchronized List<Call> close() {
         List<Call> left = returned.removeAll();
         left.addAll(waiting.removeAll());

@@ -2,19 +2,19 @@ package dev.lockstep.client.internal.route;
 
 import java.util.concurrent.atomic.AtomicIntegerArray;
 
-/** The callers between looking up whose a slot is and having handed over their call. Thread-safe. */
+/** Tracks the threads that have looked up a slot's owner, but have not yet handed their call to it. Thread-safe. */
 final class DispatchBarrier {
-    /* When a slot changes hands, a caller may just have read the old owner and not yet queued its call there. Whoever
-     * waits until that has happened must wait for those callers only who are inside now. So each enters and leaves a
-     * counter, one of several, far apart in memory, so that threads do not disturb each other. A counter that was once
-     * seen at zero after the change can only be raised by callers who see the change. */
+    /* When a slot changes its owner, a thread may have read the old owner and not yet queued its call there. The move must wait for
+     * those threads, but not for later ones. So each thread increments a counter when it enters, and decrements it when it leaves.
+     * There are several counters, far apart in memory, to avoid contention. Once a counter was zero after the change, only threads
+     * that see the change can raise it. */
 
     private static final int STRIPES = 16;
     private static final int SPREAD = 32;
 
     private final AtomicIntegerArray inside = new AtomicIntegerArray(STRIPES * SPREAD);
 
-    /** Returns what to leave with. */
+    /** Returns the stripe to pass to {@link #leave}. */
     int enter() {
         int stripe = ((int) Thread.currentThread().getId() & (STRIPES - 1)) * SPREAD;
         inside.getAndIncrement(stripe);
@@ -25,17 +25,17 @@ final class DispatchBarrier {
         inside.getAndDecrement(stripe);
     }
 
-    /** Begins to wait for all who are inside now. */
+    /** Begins to wait for the threads that are inside now. */
     Wait begin() {
         return new Wait();
     }
 
-    /** The wait for those who were inside at one moment. Confined to one thread at a time. */
+    /** The wait for the threads that were inside at one moment. Only one thread at a time may use it. */
     final class Wait {
 
         private int left = STRIPES;
 
-        /** Whether all of them have left. */
+        /** Whether all those threads have left. */
         boolean isOver() {
             while (left > 0 && inside.get((left - 1) * SPREAD) == 0) {
                 left--;

@@ -10,10 +10,9 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 
 /**
- * The wait until no call of some slots is on the way to their former owner any more; what comes back goes to the crossings
- * of these slots, in order.
+ * Waits until no call of some slots is in flight to their former owner. Calls that come back go to the slots' crossings, in order.
  *
- * <p>Begun once nobody submits calls of these slots to the former owner any longer.
+ * <p>An evacuation begins once no thread submits calls of these slots to the former owner any more.
  */
 final class Evacuation implements Attempt.Own {
 
@@ -34,8 +33,8 @@ final class Evacuation implements Attempt.Own {
     }
 
     /**
-     * While there is a link, what was sent on it comes back from there, before the answer to a command sent after it. While
-     * there is none, everything that came back is held, in order.
+     * With a link, sends a PING: all earlier calls are answered or come back before its reply. Without a link, the lane holds all
+     * calls that came back, in order, and this method takes them.
      */
     void go() {
         List<Call> held = from.primary.takeHeld(call -> crossings.containsKey(call.slot));

@@ -36,12 +36,11 @@ import org.jspecify.annotations.Nullable;
 
 /** All shards of a deployment, and which of them owns which slot. Thread-safe. */
 public final class Routes {
-    /* The table holds for each slot where its calls go: its shard, or a crossing while it changes hands. It follows what
-     * changes in the topology, and what nodes answer (MOVED). Neither needs to be right: a node executes nothing of a slot
-     * that is not its own, so a wrong entry costs a detour. What must be right is the order of the calls, for which every
-     * change of an entry leads through a crossing.
+    /* The table has the destination of each slot: its shard, or a crossing while the slot changes its owner. The table follows the
+     * topology and the nodes' MOVED replies. Neither has to be right: a node executes no call for a slot that it does not own, so a
+     * wrong entry only costs a redirect. But the order of the calls must be right, so every change of an entry passes a crossing.
      *
-     * A deployment of one shard (one server, a Sentinel group) has no table and no crossings. */
+     * One server or a Sentinel group has a single shard, and needs no table and no crossings. */
 
     private static final long QUIET_PAUSE = TimeUnit.MILLISECONDS.toNanos(1);
     private static final long SEEK_PAUSE = TimeUnit.MILLISECONDS.toNanos(50);
@@ -53,7 +52,7 @@ public final class Routes {
     final Scripts scripts = new Scripts();
     final Environment environment;
 
-    /** For all crossings together. */
+    /** The limits that all crossings share. */
     final HeldBounds crossingBounds;
 
     private final Limits limits;
@@ -61,7 +60,7 @@ public final class Routes {
     private final Scheduler scheduler;
     private final DispatchBarrier dispatches = new DispatchBarrier();
     private final AtomicReferenceArray<@Nullable CallDestination> owners;
-    /** Whom the topology names as each slot's owner. */
+    /** The owner of each slot according to the topology. */
     private final AtomicReferenceArray<@Nullable ShardRoute> byTopology;
 
     private final Set<Crossing> crossings = ConcurrentHashMap.newKeySet();
@@ -104,7 +103,7 @@ public final class Routes {
     /**
      * All shards, for a call that concerns each of them.
      *
-     * @throws NoPrimaryException if none is known yet
+     * @throws NoPrimaryException if no shard is known yet
      */
     public List<ShardRoute> allFor(String call) {
         List<ShardRoute> now = shards;
@@ -131,7 +130,7 @@ public final class Routes {
         shards.forEach(shard -> shard.tracked.follow());
     }
 
-    /** Hands the call to the owner of its slot, or to any shard if it has none. */
+    /** Hands the call to the owner of its slot, or to any shard if the call has no slot. */
     public void submit(Call call) {
         if (!sharded()) {
             shards.get(0).submit(call);
@@ -144,7 +143,7 @@ public final class Routes {
         }
         int stripe = dispatches.enter();
         try {
-            destination(Math.max(0, call.slot)).submit(call); // without a slot it waits there too, for the first shard
+            destination(Math.max(0, call.slot)).submit(call); // a call without a slot waits at slot 0
         } finally {
             dispatches.leave(stripe);
         }
@@ -168,12 +167,12 @@ public final class Routes {
         return way;
     }
 
-    /** How many times the slot has begun to change hands; 0 without slots. */
+    /** How many times the slot has begun to change its owner; 0 without a Redis Cluster. */
     int moves(int slot) {
         return slot < 0 ? 0 : moves.get(slot);
     }
 
-    /** The shard that owns the slot; null while it changes hands or has no owner. */
+    /** The shard that owns the slot; null while the slot changes its owner or has none. */
     @Nullable
     public ShardRoute owner(int slot) {
         if (!sharded()) {
@@ -183,12 +182,12 @@ public final class Routes {
         return way instanceof Crossing crossing ? crossing.opened() : (ShardRoute) way;
     }
 
-    /** A shard for what any shard can do: one that can be spoken to, if there is one. */
+    /** A shard for a call that any shard can execute. Prefers a shard whose primary's lane is open. */
     @Nullable
     public ShardRoute any() {
         List<ShardRoute> now = shards;
         if (now.isEmpty()) {
-            return null; // nobody has been found yet
+            return null; // no shard is known yet
         }
         int start = Math.floorMod(turn.getAndIncrement(), now.size());
         for (int i = 0; i < now.size(); i++) {
@@ -212,8 +211,8 @@ public final class Routes {
     }
 
     /**
-     * What stands in a token for the shard: its name, which every process knows a Sentinel group by; in a Redis Cluster the
-     * slots that it owns here and now.
+     * The shard's name in a token. Every process knows a Sentinel group by the same name. In a Redis Cluster, the label is a hash of
+     * the slots that the shard owns now, as far as this client knows.
      */
     public String label(ShardRoute shard) {
         return sharded() ? labels().getOrDefault(shard, "") : shard.name();
@@ -247,10 +246,10 @@ public final class Routes {
         return mixed ^ (mixed >>> 31);
     }
 
-    /** The labels of all shards after so many changes. */
+    /** The labels of all shards, valid while the table has had this number of changes. */
     private record Labels(int changes, Map<ShardRoute, String> texts) {}
 
-    /** A node of {@code from} has answered that it is not responsible for the call, which has been taken back. */
+    /** Follows a redirect that a node of {@code from} has sent. The lane has taken the call back. */
     void redirected(Call call, Redirect redirect, ShardRoute from) {
         int times = ++call.redirects;
         long pause = REDIRECTS.nanos(times);
@@ -260,11 +259,11 @@ public final class Routes {
             from.context.suspect(node, "named by " + redirect.text());
         }
         if (redirect.kind() == Redirect.Kind.MOVED && redirect.slot() != call.slot && named != null) {
-            named.ask(call); // its key is not where it was looked for: that says nothing about the other slot
+            named.ask(call); // the node computed another slot for the call, so the table stays as it is
             return;
         }
         if (call.slot < 0 || call.traits.blocks(call.request)) {
-            scheduler.later(pause, () -> submit(call)); // has no order to keep
+            scheduler.later(pause, () -> submit(call)); // such a call has no order to keep
             return;
         }
         switch (redirect.kind()) {
@@ -300,7 +299,7 @@ public final class Routes {
         return null;
     }
 
-    /** Leads the call through a crossing, from one shard to another (null: it is not known yet which). */
+    /** Sends the call through a crossing from one shard to another. {@code to} is null if the next owner is not known yet. */
     private void cross(Call call, ShardRoute from, @Nullable ShardRoute to, long pauseNanos, String why) {
         CallDestination now = cross(call.slot, from, to, pauseNanos, why);
         if (now instanceof Crossing crossing && crossing.from == from) {
@@ -312,7 +311,7 @@ public final class Routes {
         }
     }
 
-    /** Puts a crossing in the slot's place if {@code from} is there; returns what is there then. */
+    /** Replaces the slot's entry with a crossing if the entry is {@code from}. Returns the entry as it is afterwards. */
     private CallDestination cross(int slot, ShardRoute from, @Nullable ShardRoute to, long pauseNanos, String why) {
         CallDestination now = destination(slot);
         if (now == from) {
@@ -339,7 +338,7 @@ public final class Routes {
         return now;
     }
 
-    /** A hint may name a node that nobody knows: after a while the slot goes where the topology has it, right or not. */
+    /** A redirect may name an unknown node. After a pause, the slot then goes to its owner in the topology, right or not. */
     private void seekDestination(Crossing crossing) {
         if (!crossing.hasDestination() && crossing.opened() == null) {
             scheduler.later(SEEK_PAUSE, () -> {
@@ -353,7 +352,7 @@ public final class Routes {
         }
     }
 
-    /** A primary that did not have what came with its last slot has taken over: whoever saw that elsewhere is told. */
+    /** The heir's new primary lacks keys that came with its last slot. Reports a rollback to the sessions of every shard. */
     void reportLossAt(ShardRoute heir) {
         known().forEach(shard -> shard.history.reportLossAt(heir.history));
     }
@@ -362,7 +361,7 @@ public final class Routes {
         return List.copyOf(byName.values());
     }
 
-    /** A node of {@code from} has told on a connection that is not ours to repeat on that the slot is elsewhere. */
+    /** Takes a redirect that a node of {@code from} has sent on an exclusive connection, whose calls are never repeated. */
     public void moved(int slot, Redirect redirect, ShardRoute from) {
         NodeAddress node = redirect.node();
         from.suspectPrimary(redirect.text());
@@ -372,7 +371,7 @@ public final class Routes {
         }
     }
 
-    /** The crossings have taken their slots' places in the table. */
+    /** Begins the evacuation, after the crossings have taken their slots' entries in the table. */
     private void begin(ShardRoute from, Map<Integer, Crossing> made) {
         changes.incrementAndGet();
         made.keySet().forEach(moves::incrementAndGet); // before any of them can open
@@ -387,7 +386,7 @@ public final class Routes {
         }
     }
 
-    /** The crossing is open: calls need not go through it any more. */
+    /** Replaces an open crossing with its shard, so that calls go there directly. */
     void leave(Crossing crossing) {
         owners.compareAndSet(crossing.slot, crossing, crossing.opened());
         changes.incrementAndGet();
@@ -404,7 +403,7 @@ public final class Routes {
         return crossing;
     }
 
-    /** The topology has changed: makes routes for new shards, and has slots cross over that have gone to another one. */
+    /** Takes a new topology. Makes routes for new shards, and crossings for slots that have another owner. */
     public synchronized void follow(Topology topology) {
         if (closed || topology.version() < followed) {
             return;
@@ -452,7 +451,7 @@ public final class Routes {
                 if (crossing.leadsTo(to, why)) {
                     return;
                 }
-                leave(crossing); // it has just opened, to somebody else
+                leave(crossing); // the crossing has just opened to another shard
             } else if (now == to) {
                 return;
             } else {
@@ -469,7 +468,7 @@ public final class Routes {
         }
     }
 
-    /** Closes the routes of shards that are no more, once no slot and no crossing refers to them. */
+    /** Closes the routes of shards that have left the deployment, once no slot and no crossing refers to them. */
     private synchronized void dissolve() {
         byName.values().removeIf(route -> {
             boolean gone =

@@ -12,10 +12,9 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which process each cursor of an iteration (SCAN, HSCAN, SSCAN, ZSCAN) belongs to. Thread-safe.
+ * Remembers which server process each cursor of SCAN, HSCAN, SSCAN and ZSCAN belongs to. Thread-safe.
  *
- * <p>A cursor is a place in the hash table of one process. Another process, with another hash seed, would skip keys without
- * anybody noticing.
+ * <p>A cursor is a place in the hash table of one process. Another process has another hash seed, and would silently skip keys.
  */
 final class Scans {
 
@@ -28,11 +27,7 @@ final class Scans {
         }
     };
 
-    /**
-     * Binds the call to the process that gave its cursor.
-     *
-     * @param shard where it goes, which tells cursors over all of a shard's keys apart
-     */
+    /** Binds the call to the process that gave its cursor. {@code shard} distinguishes the SCAN cursors of different shards. */
     void continues(Call call, String shard) {
         List<String> arguments = call.request.texts();
         boolean keyed = !call.name().equals("SCAN");
@@ -48,7 +43,7 @@ final class Scans {
         return processByCursor.get(place);
     }
 
-    /** Remembers who gave the cursor that the call was answered with. */
+    /** Remembers the process that gave the cursor in the call's reply. */
     void answered(Call call, String runId) {
         String cursor = cursor(call.command.getOutput());
         if (!cursor.equals("0")) {

@@ -13,11 +13,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 
-/**
- * The scripts that were loaded through this client, for primaries that have not seen them: SCRIPT LOAD is not replicated.
- *
- * <p>Thread-safe. Keeps the scripts used last, by count.
- */
+/** The scripts that this client has loaded most recently. New primaries need them, as SCRIPT LOAD is not replicated. Thread-safe. */
 final class Scripts {
 
     private static final int KEPT = 1024;
@@ -28,7 +24,7 @@ final class Scripts {
         }
     };
 
-    /** Remembers the script of a SCRIPT LOAD; another SCRIPT command is none of our business. */
+    /** Remembers the script of a SCRIPT LOAD, and ignores other SCRIPT commands. */
     void seen(Call call) {
         List<String> arguments = call.request.texts();
         if (arguments.size() != 2 || !arguments.get(0).equalsIgnoreCase("LOAD")) {
@@ -41,7 +37,7 @@ final class Scripts {
         }
     }
 
-    /** Loads all of them into a new primary, before any call reaches it. */
+    /** Loads all scripts into a new primary, before any call reaches it. */
     void load(NodeLink link) {
         List<String> bodies;
         synchronized (this) {
