@@ -27,7 +27,7 @@ import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** What a durable write promises: it returns only once the replicas that it asks for hold it, and else says who does. */
+/** A durable write returns only once the required replicas hold it. Otherwise its exception names those that do. */
 @Timeout(120)
 class DurableWritesIT {
 
@@ -43,7 +43,7 @@ class DurableWritesIT {
                 .replicas(2)
                 .password("s3cret")
                 .quickDemotion(true)
-                .downAfter(Duration.ofSeconds(30)) // whoever is frozen here, or slow on a busy machine, is not replaced
+                .downAfter(Duration.ofSeconds(30)) // so that no frozen or slow node is replaced
                 .start();
         cache = Lockstep.connect(redis.uri());
     }
@@ -235,7 +235,7 @@ class DurableWritesIT {
         List<LocalServer> replicas = redis.replicas();
         LocalServer dying = redis.primary();
         replicas.forEach(LocalServer::pause);
-        // What a socket has taken arrives though the primary is dead. Who is frozen does not connect again.
+        // Bytes in a socket arrive even after the primary has died. A frozen replica does not reconnect.
         dying.command("CLIENT", "KILL", "TYPE", "replica");
         RedisFuture<String> waiting = cache.primary()
                 .within(Duration.ofSeconds(60))

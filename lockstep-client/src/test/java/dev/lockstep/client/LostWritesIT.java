@@ -84,7 +84,7 @@ class LostWritesIT {
         return dying;
     }
 
-    /** What a socket has taken arrives though the primary is dead; nothing does from now on. Who is frozen does not connect again. */
+    /** Bytes in a socket arrive even after the primary has died, so this stops them. A frozen replica does not reconnect. */
     private void cutOffReplicas() {
         redis.primary().command("CLIENT", "KILL", "TYPE", "replica");
     }

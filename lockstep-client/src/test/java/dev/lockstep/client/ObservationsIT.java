@@ -24,7 +24,7 @@ import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 
-/** What a user's own tracing and metrics hear who passes Lettuce's resources in, as Spring Boot does. */
+/** What the tracing and the metrics of an application see if it passes in Lettuce's resources, as Spring Boot does. */
 class ObservationsIT {
 
     private final List<String> spans = new CopyOnWriteArrayList<>();

@@ -23,11 +23,11 @@ import java.util.concurrent.atomic.AtomicLong;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A primary, its successors, a connection and a reader who keeps values, moved on by a seed, one event at a time.
+ * Simulates a primary, its successors, a connection and a near cache. A seed chooses one event at a time.
  *
- * <p>Every message waits in its queue until an event carries it on, so fills, news, statements and lookups meet in every
- * order. After each hit the invariants are checked against what the servers acknowledged; the first one that is broken is the
- * result. What is under test is real: {@link Shelf}, {@link Tracked}, {@link Tracking}, {@link TrackingPeriod}, {@link Lineage}.
+ * <p>Every message waits in its queue until an event delivers it, so replies, invalidations, reports and look-ups meet in every order.
+ * Each hit is checked against what the servers acknowledged, and the first broken invariant is the result. The classes under test are
+ * real: {@link Shelf}, {@link Tracked}, {@link Tracking}, {@link TrackingPeriod}, {@link Lineage}.
  */
 final class TrackedSimulation implements TrackingPeriod.Shard {
 

@@ -287,7 +287,7 @@ class GroupCommitSequenceTest {
             }
         }
 
-        /** Everybody recovers: whoever asks for no more replicas than there are must have been answered. */
+        /** Once all replicas have recovered, every write must be answered that requires no more replicas than there are. */
         private void settleDown() {
             tellOffset();
             for (Replica replica : replicas) {
