@@ -1,0 +1,45 @@
+package dev.lockstep.client;
+
+import dev.lockstep.client.internal.history.Floors;
+import dev.lockstep.client.internal.path.ClientCore;
+import dev.lockstep.client.internal.runtime.Environment;
+import dev.lockstep.client.internal.runtime.Events;
+import dev.lockstep.client.internal.runtime.Limits;
+import dev.lockstep.topology.Topology;
+import io.lettuce.core.codec.StringCodec;
+import java.util.List;
+import java.util.Map;
+import java.util.function.Function;
+
+/** The client as {@link Lockstep} puts it together, but in an environment that the simulation supplies. */
+public final class SimulatedLockstep {
+
+    private final Listeners listeners;
+    private final ClientCore core;
+
+    public SimulatedLockstep(Function<Events, Environment> environment, Limits limits, LockstepListener listener) {
+        listeners = new Listeners(List.of(listener));
+        Floors floors = Floors.shared(listeners.rollbacksOf(null));
+        core = new ClientCore(environment.apply(listeners), limits, Map.of(), OnRollback.REPORT, floors);
+    }
+
+    public void follow(Topology topology) {
+        core.routes.follow(topology);
+    }
+
+    public View<String, String> primary() {
+        return new View<>(core, core.policy, StringCodec.UTF8);
+    }
+
+    public View<String, String> replica() {
+        return new View<>(core, core.policy.readingReplicas(true), StringCodec.UTF8);
+    }
+
+    public Session newSession() {
+        return new Session(core, listeners, false);
+    }
+
+    public LockstepStats stats() {
+        return new LockstepStats(listeners.counters());
+    }
+}

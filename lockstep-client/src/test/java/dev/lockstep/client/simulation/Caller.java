@@ -1,0 +1,213 @@
+package dev.lockstep.client.simulation;
+
+import dev.lockstep.client.Consistency;
+import dev.lockstep.client.Durability;
+import dev.lockstep.client.Exclusive;
+import dev.lockstep.client.NoPrimaryException;
+import dev.lockstep.client.RepairPolicy;
+import dev.lockstep.client.SessionToken;
+import dev.lockstep.client.StaleReadException;
+import dev.lockstep.client.Tracked;
+import dev.lockstep.client.TrackedReads;
+import dev.lockstep.client.View;
+import io.lettuce.core.api.async.RedisAsyncCommands;
+import io.lettuce.core.codec.StringCodec;
+import io.lettuce.core.output.IntegerOutput;
+import io.lettuce.core.output.StatusOutput;
+import io.lettuce.core.output.ValueListOutput;
+import io.lettuce.core.output.ValueOutput;
+import io.lettuce.core.protocol.CommandArgs;
+import io.lettuce.core.protocol.CommandType;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.CompletionStage;
+import java.util.concurrent.ConcurrentHashMap;
+
+/** One thread of the application. It makes calls through one view of the public API, one at a time or several at once. */
+final class Caller {
+
+    /** Where the caller's view reads. */
+    enum Reads {
+        PRIMARY,
+        REPLICA,
+        SESSION,
+        BOUNDED,
+        NEAR_CACHE
+    }
+
+    /** The bound of staleness, and the lease of a near cache. */
+    static final Duration BOUND = Duration.ofMillis(40);
+
+    private static final StringCodec TEXT = StringCodec.UTF8;
+
+    final Client client;
+    final Reads reads;
+    final Duration timeout;
+
+    /** How many replicas must confirm a write; {@link Integer#MAX_VALUE} for all. */
+    final int confirmations;
+
+    final RepairPolicy repair;
+    Sight sight;
+
+    private final Simulation simulation;
+    private final World world;
+    private final int number;
+    private View<String, String> view;
+    private TrackedReads<String, String> nearCache;
+    private int left;
+    private int open;
+
+    /** A caller whose settings the dice choose. */
+    Caller(Simulation simulation, Client client, int number) {
+        this.simulation = simulation;
+        this.world = simulation.world;
+        this.client = client;
+        this.number = number;
+        this.reads = world.oneOf(List.of(Reads.values()));
+        this.timeout = Duration.ofMillis(world.oneOf(List.of(12, 60, 200, 500)));
+        this.confirmations = simulation.servers.all.size() == 1 ? 0 : world.oneOf(List.of(0, 0, 0, 1, Integer.MAX_VALUE));
+        this.repair = world.oneIn(4) ? RepairPolicy.INVALIDATE : RepairPolicy.REPORT;
+        use(reads == Reads.NEAR_CACHE || world.oneIn(2) ? client.shared : client.newSession());
+        if (reads == Reads.NEAR_CACHE) {
+            nearCache = TrackedReads.over(view, new ConcurrentHashMap<>(), BOUND, Duration.ofMinutes(1));
+        }
+        world.say(() -> this + " of " + client + " has " + (sight.session == null ? "the shared" : "its own") + " session, reads by "
+                + reads + ", repairs by " + repair + ", and uses " + view);
+    }
+
+    private void use(Sight chosen) {
+        sight = chosen;
+        View<String, String> primary = sight.session == null ? client.lockstep.primary() : sight.session.primary();
+        View<String, String> replica = sight.session == null ? client.lockstep.replica() : sight.session.replica();
+        view = switch (reads) {
+            case PRIMARY -> primary;
+            case REPLICA -> replica;
+            case SESSION, NEAR_CACHE -> primary.reading(Consistency.session());
+            case BOUNDED -> (number % 2 == 0 ? primary : replica).reading(Consistency.boundedStaleness(BOUND));
+        };
+        Durability durability = confirmations == 0
+                ? Durability.none()
+                : confirmations == 1 ? Durability.replicas(1) : Durability.allReplicas();
+        view = view.within(timeout).writing(durability).repairing(repair);
+    }
+
+    void start(int calls) {
+        left = calls;
+        world.later(world.upTo(5 * World.MILLIS), this::act);
+    }
+
+    boolean isDone() {
+        return left <= 0 && open == 0;
+    }
+
+    private void act() {
+        if (sight.session != null && world.oneIn(15)) {
+            continueFromToken(world.oneOf(simulation.callers));
+        }
+        if (world.oneIn(25)) {
+            callExclusively(world.oneOf(Servers.KEYS));
+            return;
+        }
+        String favourite = world.oneOf(Servers.KEYS);
+        open++;
+        for (int i = world.oneIn(4) ? 2 + world.below(5) : 1; i > 0; i--) {
+            String key = world.oneIn(3) ? world.oneOf(Servers.KEYS) : favourite;
+            int dice = world.below(20);
+            if (dice < 9) {
+                call(nearCache == null ? Operation.Kind.GET : Operation.Kind.NEAR_GET, List.of(key), view.async());
+            } else if (dice < 10) {
+                call(Operation.Kind.MGET, List.of(key, world.oneOf(Servers.KEYS)), view.async());
+            } else if (dice < 18) {
+                call(dice < 14 ? Operation.Kind.SET : Operation.Kind.GETSET, List.of(key), view.async());
+            } else {
+                call(dice < 19 ? Operation.Kind.RPUSH : Operation.Kind.BLPOP, List.of(Servers.LIST), view.async());
+            }
+        }
+        ended();
+    }
+
+    private void continueFromToken(Caller other) {
+        Sight theirs = other.sight;
+        if (theirs.session == null) {
+            return;
+        }
+        int count = theirs.seen.size();
+        try {
+            String token = theirs.session.token().toString();
+            world.say(() -> this + " continues a new session from the token of " + other + ": " + token.replaceAll("~0+(?=\\d)", "~"));
+            use(client.newSession());
+            sight.seen.addAll(theirs.forToken(count, world.now()));
+            sight.session.continueFrom(SessionToken.parse(token));
+        } catch (StaleReadException noPrimary) {
+            world.say(() -> other + " has no token");
+        }
+    }
+
+    private void callExclusively(String key) {
+        try {
+            Exclusive<String, String> exclusive = view.exclusive(key);
+            call(Operation.Kind.EXCLUSIVE_GETSET, List.of(key), exclusive.async())
+                    .whenComplete((value, failure) -> exclusive.close());
+        } catch (NoPrimaryException e) {
+            world.later(0, this::act);
+        }
+    }
+
+    /** Reads a key once more, with time enough to wait out anything. */
+    CompletableFuture<?> readPatiently(String key) {
+        left = 1;
+        return call(Operation.Kind.GET, List.of(key), view.within(Simulation.PATIENCE).async());
+    }
+
+    private CompletableFuture<?> call(Operation.Kind kind, List<String> keys, RedisAsyncCommands<String, String> commands) {
+        Operation operation = simulation.begin(this, kind, keys);
+        left--;
+        open++;
+        long held = client.lockstep.stats().callsHeld();
+        CompletableFuture<?> result = send(operation, commands).toCompletableFuture();
+        if (client.lockstep.stats().callsHeld() > held) {
+            simulation.promises.held(operation);
+        }
+        return result.whenComplete((value, failure) -> {
+            try {
+                simulation.promises.ended(operation, value, failure instanceof CompletionException ? failure.getCause() : failure);
+            } catch (RuntimeException e) { // the future would swallow it
+                world.breaks("The judge has thrown " + e);
+            }
+            ended();
+        });
+    }
+
+    private CompletionStage<?> send(Operation operation, RedisAsyncCommands<String, String> commands) {
+        String value = "v" + operation.number;
+        CommandArgs<String, String> arguments = new CommandArgs<>(TEXT).addKeys(operation.keys);
+        client.register(operation, arguments);
+        return switch (operation.kind) {
+            case GET -> commands.dispatch(CommandType.GET, new ValueOutput<>(TEXT), arguments);
+            case MGET -> commands.dispatch(CommandType.MGET, new ValueListOutput<>(TEXT), arguments);
+            case SET -> commands.dispatch(CommandType.SET, new StatusOutput<>(TEXT), arguments.addValue(value));
+            case GETSET, EXCLUSIVE_GETSET ->
+                commands.dispatch(CommandType.GETSET, new ValueOutput<>(TEXT), arguments.addValue(value));
+            case RPUSH -> commands.dispatch(CommandType.RPUSH, new IntegerOutput<>(TEXT), arguments.addValue(value));
+            case BLPOP -> commands.dispatch(CommandType.BLPOP, new ValueListOutput<>(TEXT), arguments.add("0.02"));
+            case NEAR_GET -> {
+                Tracked<String> hit = nearCache.current(operation.keys.get(0));
+                yield hit == null ? nearCache.read(operation.keys.get(0)) : CompletableFuture.completedFuture(hit.value());
+            }
+        };
+    }
+
+    private void ended() {
+        if (--open == 0 && left > 0) {
+            world.later(world.upTo(world.oneIn(3) ? 25 * World.MILLIS : 200 * World.MICROS), this::act);
+        }
+    }
+
+    @Override
+    public String toString() {
+        return "caller " + number;
+    }
+}

@@ -1,0 +1,207 @@
+package dev.lockstep.client.simulation;
+
+import java.util.List;
+import java.util.stream.Stream;
+
+/** What goes wrong in a simulation. Every fault ends by itself. */
+final class Faults {
+
+    private static final long MILLIS = World.MILLIS;
+
+    private final World world;
+    private final Servers servers;
+    private final List<Client> clients;
+
+    /** How many faults have begun. */
+    int struck;
+
+    /** How many steps of faults are still to come. */
+    int pending;
+
+    Faults(World world, Servers servers, List<Client> clients) {
+        this.world = world;
+        this.servers = servers;
+        this.clients = clients;
+    }
+
+    private void after(long nanos, Runnable step) {
+        pending++;
+        world.later(nanos, () -> {
+            pending--;
+            step.run();
+        });
+    }
+
+    void strikeSoon() {
+        after(world.upTo(2 * MILLIS), this::strike);
+    }
+
+    private void strike() {
+        Server server = world.oneIn(3) ? world.oneOf(servers.all) : servers.primaries[world.below(servers.primaries.length)];
+        long lasts = world.upTo(world.oneIn(3) ? 40 * MILLIS : 300 * MILLIS);
+        boolean begun = server.runs()
+                && switch (world.below(servers.cluster ? 13 : 9)) {
+                    case 0, 1 -> kill(server, lasts);
+                    case 2 -> freeze(server, lasts);
+                    case 3 -> partition(server, lasts);
+                    case 4 -> lag(world.oneOf(servers.all), lasts);
+                    case 5 -> cutOff(world.oneOf(clients), server, lasts);
+                    case 6 -> swallow(server, lasts);
+                    case 7 -> reset(server, lasts);
+                    case 8 -> switchOver(servers.primaries[server.shard]);
+                    case 9 -> clusterDown(lasts / 4);
+                    default -> moveSlot(world.below(Servers.SLOTS));
+                };
+        if (begun) {
+            struck++;
+        } else {
+            after(world.upTo(10 * MILLIS), this::strike);
+        }
+    }
+
+    private boolean kill(Server server, long lasts) {
+        world.say(() -> "FAULT: " + server + " dies");
+        server.kill();
+        failOverSoon(server);
+        after(lasts, () -> servers.restartEmpty(server));
+        return true;
+    }
+
+    private boolean freeze(Server server, long lasts) {
+        world.say(() -> "FAULT: " + server + " freezes");
+        server.frozen = true;
+        failOverSoon(server);
+        after(lasts, () -> {
+            world.say(() -> server + " thaws");
+            server.frozen = false;
+            servers.recover();
+        });
+        return true;
+    }
+
+    /** The clients still reach both sides. */
+    private boolean partition(Server server, long lasts) {
+        List<Server> minority =
+                world.oneIn(2) ? List.of(server) : List.of(server, world.oneOf(servers.ofShard(server.shard)));
+        world.say(() -> "FAULT: " + minority + " lose the other servers");
+        minority.forEach(each -> each.side = 1);
+        failOverSoon(servers.primaries[server.shard]);
+        after(lasts, () -> {
+            world.say(() -> minority + " reach the other servers again");
+            minority.forEach(each -> each.side = 0);
+            servers.recover();
+        });
+        return true;
+    }
+
+    /** Any replica may win, also one that lags or is empty. */
+    private void failOverSoon(Server server) {
+        after(20 * MILLIS + world.upTo(100 * MILLIS), () -> {
+            List<Server> candidates = servers.candidates(server.shard);
+            if (server == servers.primaries[server.shard] && (!server.runs() || server.side != 0) && !candidates.isEmpty()) {
+                servers.promote(world.oneOf(candidates));
+            }
+        });
+    }
+
+    private boolean lag(Server replica, long lasts) {
+        if (replica.isPrimary()) {
+            return false;
+        }
+        world.say(() -> "FAULT: " + replica + " replicates late");
+        long usual = replica.lag;
+        replica.lag = lasts;
+        after(lasts, () -> replica.lag = Math.min(usual, replica.lag));
+        return true;
+    }
+
+    private boolean cutOff(Client client, Server server, long lasts) {
+        world.say(() -> "FAULT: " + client + " cannot reach " + server + " for " + lasts / MILLIS + " ms");
+        client.cutOff(server, world.now() + lasts);
+        after(lasts, () -> {});
+        return true;
+    }
+
+    /** A firewall forgets a connection, or holds one direction back. New connections work. */
+    private boolean swallow(Server server, long lasts) {
+        if (server.sockets.isEmpty()) {
+            return false;
+        }
+        Socket socket = world.oneOf(server.sockets);
+        long nanos = world.oneIn(8) ? 2000 * MILLIS + lasts : lasts;
+        boolean requests = world.oneIn(2);
+        world.say(() -> "FAULT: " + socket + " swallows " + (requests ? "requests" : "replies") + " for " + nanos / MILLIS + " ms");
+        socket.stall(requests ? world.now() + nanos : 0, requests ? 0 : world.now() + nanos);
+        after(nanos, () -> {});
+        return true;
+    }
+
+    /** A proxy resets the clients' connections, and delivers their last requests late. */
+    private boolean reset(Server server, long lasts) {
+        world.say(() -> "FAULT: the connections to " + server + " stall, and are then reset");
+        List<Socket> sockets = List.copyOf(server.sockets);
+        long end = world.now() + lasts;
+        sockets.forEach(socket -> socket.stall(world.oneIn(3) ? 0 : end, end));
+        after(world.upTo(lasts / 2), () -> sockets.forEach(Socket::drop));
+        after(lasts, () -> {});
+        return true;
+    }
+
+    private boolean switchOver(Server primary) {
+        if (servers.candidates(primary.shard).isEmpty() || !primary.runs()) {
+            return false;
+        }
+        world.say(() -> "FAULT: " + primary + " pauses writes for a switchover");
+        primary.writesPaused = true;
+        after(5 * MILLIS + world.upTo(60 * MILLIS), () -> {
+            List<Server> candidates = servers.candidates(primary.shard);
+            if (primary == servers.primaries[primary.shard] && !candidates.isEmpty()) {
+                servers.promote(world.oneOf(candidates));
+            }
+            after(world.upTo(10 * MILLIS), () -> {
+                servers.reconfigure(primary);
+                primary.writesPaused = false;
+            });
+        });
+        return true;
+    }
+
+    private boolean clusterDown(long lasts) {
+        world.say(() -> "FAULT: the cluster is down");
+        for (Server server : servers.all) {
+            server.clusterDown = true;
+            after(lasts + world.upTo(5 * MILLIS), () -> server.clusterDown = false);
+        }
+        return true;
+    }
+
+    private boolean moveSlot(int slot) {
+        if (servers.moving >= 0) {
+            return false;
+        }
+        world.say(() -> "FAULT: slot " + slot + " begins to move");
+        servers.moving = slot;
+        moveOn(slot, world.oneIn(2) ? MILLIS : 30 * MILLIS);
+        return true;
+    }
+
+    /** Moves one key, or ends the move. After a failover it marks the slot again, as {@code redis-cli --cluster fix} would. */
+    private void moveOn(int slot, long pace) {
+        Server from = servers.primaries[servers.owners[slot]];
+        Server to = servers.primaries[1 - from.shard];
+        if (Stream.of(from, to).allMatch(server -> server.runs() && server.side == 0 && !server.writesPaused)) {
+            List<String> left = Stream.concat(Servers.KEYS.stream(), Stream.of(Servers.LIST))
+                    .filter(key -> Servers.slotOf(key) == slot && from.value(key) != null)
+                    .toList();
+            if (from.migrating != slot || to.importing != slot) {
+                servers.beginMove(slot, from, to);
+            } else if (left.isEmpty()) {
+                servers.endMove(slot, to);
+                return;
+            } else {
+                servers.migrate(world.oneOf(left), from, to);
+            }
+        }
+        after(MILLIS / 2 + world.upTo(pace), () -> moveOn(slot, pace));
+    }
+}

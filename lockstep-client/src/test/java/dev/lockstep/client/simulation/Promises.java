@@ -1,0 +1,216 @@
+package dev.lockstep.client.simulation;
+
+import dev.lockstep.client.LostWrites;
+import dev.lockstep.client.NotDurableException;
+import dev.lockstep.client.NotSentException;
+import dev.lockstep.client.OutcomeUnknownException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Predicate;
+import java.util.function.Supplier;
+
+/**
+ * Judges every execution and every result by docs/guarantees.md, whose numbers its messages use. It sees the servers and the callers,
+ * but nothing inside the client. Each excuse here is an exception on that page.
+ */
+final class Promises {
+
+    private static final long MAY_END_EARLY = 5 * World.MILLIS;
+
+    private final World world;
+    private final Servers servers;
+
+    /** The writes whose callers have got a success. */
+    private final List<Write> acknowledged = new ArrayList<>();
+
+    Promises(World world, Servers servers) {
+        this.world = world;
+        this.servers = servers;
+    }
+
+    private void require(boolean kept, int promise, Supplier<String> otherwise) {
+        if (!kept) {
+            world.breaks("Promise " + promise + ": " + otherwise.get());
+        }
+    }
+
+    void called(Operation call, Duration timeout) {
+        world.say(() -> call + " begins");
+        world.later(timeout.toNanos() + 1, () -> require(!call.isOpen(), 7, () -> call + " has outlived its timeout"));
+    }
+
+    void held(Operation call) {
+        call.held = call.kind != Operation.Kind.MGET && call.kind != Operation.Kind.NEAR_GET;
+        Client client = call.caller.client;
+        // A cluster has a limit for each shard, and one for the moving slots.
+        int limit = client.limits.heldCalls() * (servers.cluster ? servers.primaries.length + 1 : 1);
+        if (client.pendingTasks == 0 && limit < client.operations.size()) {
+            long held = client.operations.stream()
+                    .filter(other -> other.held && !other.onWire && other.isOpen())
+                    .count();
+            require(held <= limit, 6, () -> client + " holds " + held + " calls, more than its limit");
+        }
+    }
+
+    void executed(Write write) {
+        Operation call = write.operation;
+        if (call == null) {
+            return;
+        }
+        require(call.kind == Operation.Kind.SET || call.executions.isEmpty(), 8, () -> call + " has run twice");
+        require(!(call.failure instanceof NotSentException), 10, () -> call + " has run after a NotSentException");
+        for (Write before = write.replaced; before != null; before = before.replaced) {
+            Operation other = before.operation;
+            if (other != null && other.number > call.number && other.caller.client == call.caller.client) {
+                judgeOrder(call, other, before);
+            }
+        }
+        call.executions.add(write);
+    }
+
+    /** The older call runs now, after the newer one has made this write. */
+    private void judgeOrder(Operation older, Operation newer, Write overtaking) {
+        if (older.endedAt <= newer.calledAt) {
+            require(false, 9, () -> older + " had ended before " + newer + " began, and has run after it");
+        } else if (older.caller == newer.caller && isOrdered(older) && isOrdered(newer)) {
+            boolean bothRepeated = !newer.succeeded() && older.executions.stream().anyMatch(overtaking::follows);
+            require(bothRepeated || older.metClusterDown, 11, () -> older + " has run after the later " + newer);
+        }
+    }
+
+    private static boolean isOrdered(Operation call) {
+        return call.kind != Operation.Kind.BLPOP && call.kind != Operation.Kind.EXCLUSIVE_GETSET;
+    }
+
+    void ended(Operation call, Object result, Throwable failure) {
+        world.say(() -> call + " ends with " + (failure == null ? result : failure));
+        call.endedAt = world.now();
+        call.failure = failure;
+        if (failure != null) {
+            judgeFailure(call, failure);
+            return;
+        }
+        if (call.kind.isRead()) {
+            List<?> values = result instanceof List<?> several ? several : Collections.singletonList(result);
+            for (int i = 0; i < values.size(); i++) {
+                judgeRead(call, call.keys.get(i), (String) values.get(i));
+            }
+        } else if (call.reply.written != null) {
+            judgeAcknowledged(call, call.reply.written);
+        }
+        if (call.reply != null && call.reply.epoch >= 0 && isOrdered(call) && call.caller.reads == Caller.Reads.PRIMARY) {
+            judgeLosses(call);
+        }
+    }
+
+    private void judgeFailure(Operation call, Throwable failure) {
+        boolean timedOut = world.now() - call.calledAt >= call.caller.timeout.toNanos() - MAY_END_EARLY;
+        if (failure instanceof NotSentException) {
+            require(call.executions.isEmpty(), 10, () -> call + " has run, but its exception says that it has not");
+            Client client = call.caller.client;
+            boolean mayBeFull = client.limits.heldCalls() < client.operations.size();
+            require(timedOut || mayBeFull || !isOrdered(call), 6, () -> call + " did not wait for a primary");
+        } else if (call.kind.isRead()) {
+            boolean shared = call.kind != Operation.Kind.GET; // fails with the part, or with the read that it had joined
+            require(timedOut || shared, 6, () -> call + " has failed before its timeout");
+        } else if (failure instanceof NotDurableException) {
+            require(call.reply != null, 13, () -> call + " has not run, but its exception says that it has");
+        } else {
+            require(failure instanceof OutcomeUnknownException, 10, () -> call + " does not say whether it has run");
+        }
+    }
+
+    private void judgeAcknowledged(Operation call, Write write) {
+        int replicas = Math.min(call.caller.confirmations, servers.ofShard(write.server.shard).size() - 1);
+        require(Integer.bitCount(write.holders) > replicas, 13, () -> call + " was confirmed before " + replicas + " replicas had it");
+        acknowledged.add(write);
+        call.sight.seen.add(new Sight.Seen(write, call.calledAt, false));
+    }
+
+    private void judgeRead(Operation call, String key, String value) {
+        // A repeated SET and a MIGRATE make further versions with the same value.
+        List<Write> versions = new ArrayList<>(2);
+        for (Write write : servers.writes) {
+            if (write.key.equals(key) && Objects.equals(write.value, value) && !(write.ofMove && value == null)) {
+                versions.add(write);
+            }
+        }
+        require(value == null || !versions.isEmpty(), 1, () -> call + " has read " + value + ", which nobody wrote");
+        if (servers.damaged.get(Servers.slotOf(key))) {
+            return;
+        }
+        Predicate<Write> shows = required -> versions.stream().anyMatch(version -> version.follows(required));
+        Client client = call.caller.client;
+        if (call.caller.reads == Caller.Reads.BOUNDED || call.kind == Operation.Kind.NEAR_GET) {
+            long since = call.calledAt - Caller.BOUND.toNanos();
+            for (Write write : acknowledged) {
+                if (write.key.equals(key) && !write.lost && write.operation.endedAt < since && !shows.test(write)) {
+                    int promise = call.kind == Operation.Kind.NEAR_GET ? 16 : 5;
+                    require(client.mayHaveUsedOldPrimary(since), promise, () -> call + " has read " + value + " long after " + write);
+                }
+            }
+        }
+        if (value != null && !servers.moved.get(Servers.slotOf(key))) {
+            judgeRepair(call, key, versions);
+        }
+        if (call.caller.reads == Caller.Reads.BOUNDED) {
+            return;
+        }
+        for (Sight.Seen seen : call.sight.seen.subList(0, call.seenBefore)) {
+            Write required = seen.version();
+            if (required.key.equals(key) && !shows.test(required)) {
+                require(
+                        required.lost || client.mayHaveUsedOldPrimary(call.calledAt),
+                        required.operation != null && required.operation.sight == call.sight ? 1 : 2,
+                        () -> call + " has read " + value + ", although its session had seen " + required + ", which is not lost");
+                require(
+                        call.sight.heardOfRollback(seen),
+                        4,
+                        () -> call + " has read " + value + ", but no rollback was reported since its session saw " + required);
+            }
+        }
+        if (value != null && versions.stream().allMatch(version -> version.follows(versions.get(0)))) {
+            call.sight.seen.add(new Sight.Seen(versions.get(0), call.calledAt, false));
+        }
+    }
+
+    private void judgeRepair(Operation call, String key, List<Write> versions) {
+        for (Client.Loss loss : call.caller.client.losses) {
+            boolean older = loss.at() < call.calledAt && versions.get(versions.size() - 1).at < loss.at();
+            require(
+                    !older || loss.report().writes().stream().noneMatch(lost -> lost.repaired() && lost.keyText().equals(key)),
+                    14,
+                    () -> call + " has read " + versions.get(0) + ", which a repair should have deleted");
+        }
+    }
+
+    /** A primary has answered the call. The client must have reported each of its acknowledged writes that this primary lacks. */
+    private void judgeLosses(Operation call) {
+        Socket.Request reply = call.reply;
+        Client client = call.caller.client;
+        for (Write write : acknowledged) {
+            Operation writer = write.operation;
+            if (write.lost
+                    && writer.caller.client == client
+                    && writer.endedAt < call.calledAt
+                    && write.server.shard == reply.server().shard
+                    && write.epoch <= reply.epoch
+                    && !write.isIn(reply.newest)) {
+                require(
+                        client.losses.stream().anyMatch(loss -> loss.at() >= write.at && covers(loss.report(), write)),
+                        14,
+                        () -> reply.server() + " has answered " + call + " before the loss of " + write + " was reported");
+            }
+        }
+    }
+
+    private boolean covers(LostWrites report, Write write) {
+        boolean heldByAll = Integer.bitCount(write.holders) == servers.ofShard(write.server.shard).size();
+        return report.forgotten() > 0
+                || (report.confirmedToo() && heldByAll)
+                || report.writes().stream().anyMatch(lost -> lost.keyText().equals(write.key));
+    }
+}

@@ -1,0 +1,267 @@
+package dev.lockstep.client.simulation;
+
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Position;
+import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.Role;
+import java.util.ArrayList;
+import java.util.List;
+
+/** One simulated Redis 7.0: its data, its replication, and its view of the cluster. {@link Commands} has what it answers. */
+final class Server {
+
+    final int shard;
+    final int number;
+    final NodeAddress address;
+    final List<Socket> sockets = new ArrayList<>();
+
+    boolean alive = true;
+    boolean frozen;
+    boolean loading;
+    boolean writesPaused;
+    boolean clusterDown;
+
+    /** Servers reach each other only on the same side of a partition. Side 0 has the sentinels, or the cluster's majority. */
+    int side;
+
+    /** The most time that a write takes to arrive here from the primary. */
+    long lag = World.MILLIS;
+
+    /** Counts the promotions in the shard, up to this server's last one. */
+    int epoch;
+
+    String runId;
+    String history;
+    String parentHistory;
+    long parentCut = -1;
+    long offset;
+    boolean backlog;
+    Write newest;
+
+    /** Null on a primary. */
+    Server follows;
+
+    boolean linkUp;
+
+    /** The shard of each slot and the primary of each shard, as far as this node knows. */
+    int[] owners;
+
+    Server[] primaries;
+
+    /** The slot that this node exports or imports; -1 for none. */
+    int migrating = -1;
+
+    int importing = -1;
+    Server migratingTo;
+
+    private final Servers servers;
+    private final World world;
+    private boolean syncing;
+
+    Server(Servers servers, int shard, int number) {
+        this.servers = servers;
+        this.world = servers.world;
+        this.shard = shard;
+        this.number = number;
+        this.address = new NodeAddress("server", 7000 + number);
+        this.runId = servers.newId();
+        this.history = servers.newId();
+    }
+
+    boolean runs() {
+        return alive && !frozen;
+    }
+
+    boolean isPrimary() {
+        return follows == null;
+    }
+
+    /** The present version of a key; null if this server has never had the key, or has handed it to another shard. */
+    Write version(String key) {
+        for (Write write = newest; write != null; write = write.previous) {
+            if (write.key.equals(key)) {
+                return write.ofMove && write.value == null ? null : write;
+            }
+        }
+        return null;
+    }
+
+    String value(String key) {
+        Write version = version(key);
+        return version == null ? null : version.value;
+    }
+
+    Write write(Write replaced, String key, String value, Operation operation) {
+        offset += backlog ? 10 : 0;
+        Write write = new Write(this, replaced, key, value, operation, world.now());
+        append(write);
+        servers.written(write);
+        return write;
+    }
+
+    private void append(Write write) {
+        newest = write;
+        write.holders |= 1 << number;
+        sockets.forEach(socket -> socket.invalidate(write.key));
+    }
+
+    /** {@code REPLICAOF NO ONE}. */
+    void promote() {
+        follows = null;
+        continueAs(servers.newId());
+    }
+
+    private void continueAs(String next) {
+        parentHistory = history;
+        parentCut = offset;
+        history = next;
+    }
+
+    /** {@code REPLICAOF}. The server keeps its history and its offset until the new primary has answered. */
+    void follow(Server primary) {
+        follows = primary;
+        linkUp = false;
+        loading = false;
+        writesPaused = false;
+        migrating = -1;
+        importing = -1;
+        servers.unlinkReplicasOf(this);
+        syncSoon();
+    }
+
+    void kill() {
+        alive = false;
+        frozen = false;
+        closeConnections();
+        servers.unlinkReplicasOf(this);
+    }
+
+    void closeConnections() {
+        List.copyOf(sockets).forEach(Socket::closeAtServer);
+    }
+
+    /** Starts again without data, in the role that it had. */
+    void restartEmpty() {
+        alive = true;
+        runId = servers.newId();
+        history = servers.newId();
+        parentHistory = null;
+        parentCut = -1;
+        offset = 0;
+        newest = null;
+        backlog = false;
+        linkUp = false;
+        loading = false;
+        writesPaused = false;
+        migrating = -1;
+        importing = -1;
+    }
+
+    void syncSoon() {
+        if (!syncing && follows != null) {
+            syncing = true;
+            world.later(world.upTo(lag), this::sync);
+        }
+    }
+
+    private void sync() {
+        syncing = false;
+        Server primary = follows;
+        if (primary == null || loading || !runs() || !primary.runs() || !primary.isPrimary() || side != primary.side) {
+            return;
+        }
+        if (!linkUp) {
+            attach(primary);
+            return;
+        }
+        List<Write> lacking = new ArrayList<>();
+        for (Write write = primary.newest; write != newest; write = write.previous) {
+            lacking.add(write);
+        }
+        int left = lacking.isEmpty() || !world.oneIn(3) ? 0 : world.below(lacking.size());
+        for (int i = lacking.size() - 1; i >= left; i--) {
+            append(lacking.get(i));
+            offset = newest.offset;
+        }
+        if (left > 0) {
+            syncSoon();
+        }
+    }
+
+    /** {@code PSYNC}. */
+    private void attach(Server primary) {
+        boolean same = history.equals(primary.history);
+        if (backlog && (same || (history.equals(primary.parentHistory) && offset <= primary.parentCut))) {
+            if (!same) {
+                continueAs(primary.history);
+            }
+            linkUp = true;
+            syncSoon();
+            return;
+        }
+        if (!primary.backlog) { // the first replica makes a primary take a new replication ID, with no parent
+            primary.backlog = true;
+            primary.history = servers.newId();
+            primary.parentHistory = null;
+            primary.parentCut = -1;
+        }
+        world.say(() -> this + " begins a full resynchronisation with " + primary);
+        loading = true;
+        String process = runId;
+        world.later(world.upTo(10 * World.MILLIS), () -> load(primary, process));
+    }
+
+    private void load(Server primary, String process) {
+        if (!loading || !runId.equals(process) || follows != primary) {
+            return;
+        }
+        loading = false;
+        if (runs() && primary.runs() && primary.isPrimary() && primary.backlog && side == primary.side) {
+            history = primary.history;
+            parentHistory = null;
+            parentCut = -1;
+            offset = primary.offset;
+            newest = primary.newest;
+            backlog = true;
+            linkUp = true;
+            for (Write write = newest; write != null; write = write.previous) {
+                write.holders |= 1 << number;
+            }
+            sockets.forEach(socket -> socket.invalidate(null));
+        }
+        syncSoon();
+    }
+
+    /** What {@link #infoText} says. */
+    ReplicationInfo info() {
+        return new ReplicationInfo(
+                isPrimary() ? Role.PRIMARY : Role.REPLICA,
+                new Position(history, offset),
+                parentHistory,
+                parentCut,
+                backlog,
+                isPrimary() ? null : follows.address,
+                isPrimary() || linkUp,
+                -1,
+                loading,
+                isPrimary() ? 0 : 100,
+                List.of());
+    }
+
+    String infoText() {
+        String role = isPrimary()
+                ? "role:master"
+                : "role:slave\r\nmaster_host:server\r\nmaster_port:" + follows.address.port() + "\r\nmaster_link_status:"
+                        + (linkUp ? "up" : "down");
+        String parent = parentHistory == null
+                ? ""
+                : "\r\nmaster_replid2:" + parentHistory + "\r\nsecond_repl_offset:" + (parentCut + 1);
+        return role + "\r\nmaster_replid:" + history + parent + "\r\nmaster_repl_offset:" + offset
+                + "\r\nrepl_backlog_active:" + (backlog ? 1 : 0) + "\r\n";
+    }
+
+    @Override
+    public String toString() {
+        return address.toString();
+    }
+}

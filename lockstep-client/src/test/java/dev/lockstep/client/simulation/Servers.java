@@ -1,0 +1,215 @@
+package dev.lockstep.client.simulation;
+
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.KeySlot;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.stream.IntStream;
+
+/** All simulated servers, and what the sentinels or the cluster bus do with them. It knows the true primaries and owners of slots. */
+final class Servers {
+
+    /** The slots of the simulated cluster. All keys are chosen to fall into them, so that the client's tables stay small. */
+    static final int SLOTS = 3;
+
+    /** Two keys share a slot, so that a move can separate them. */
+    static final List<String> KEYS = List.of(tag(0) + "a", tag(0) + "b", tag(1) + "c", tag(2) + "d");
+
+    static final String LIST = tag(1) + "list";
+
+    final World world;
+    final boolean cluster;
+    final List<Server> all = new ArrayList<>();
+    final Server[] primaries;
+
+    /** The shard of each slot; empty without a cluster. */
+    final int[] owners;
+
+    /** When the sentinels or the cluster announce each shard's present primary. */
+    final long[] announcedAt;
+
+    final List<Write> writes = new ArrayList<>();
+    Consumer<Write> onWrite = write -> {};
+
+    /** Whether a server has ever acted as a primary after it was replaced. */
+    boolean everSplit;
+
+    /** The slots that have begun to move. */
+    final BitSet moved = new BitSet();
+
+    /** The slots whose move a failover or a restart has broken. Redis itself then loses keys, or keeps them twice. */
+    final BitSet damaged = new BitSet();
+
+    /** The slot that is moving; -1 for none. */
+    int moving = -1;
+
+    private int ids;
+
+    Servers(World world, int shards, int replicas) {
+        this.world = world;
+        this.cluster = shards > 1;
+        this.primaries = new Server[shards];
+        this.announcedAt = new long[shards];
+        this.owners = IntStream.range(0, cluster ? SLOTS : 0).map(slot -> slot % shards).toArray();
+        for (int shard = 0; shard < shards; shard++) {
+            Server primary = new Server(this, shard, all.size());
+            primary.backlog = replicas > 0;
+            primaries[shard] = primary;
+            all.add(primary);
+            for (int i = 0; i < replicas; i++) {
+                Server replica = new Server(this, shard, all.size());
+                replica.follows = primary;
+                replica.history = primary.history;
+                replica.backlog = true;
+                replica.linkUp = true;
+                all.add(replica);
+            }
+        }
+        all.forEach(this::gossip);
+    }
+
+    private static String tag(int slot) {
+        return IntStream.iterate(0, number -> number + 1)
+                .mapToObj(number -> "{" + number + "}")
+                .filter(tag -> slotOf(tag) == slot)
+                .findFirst()
+                .orElseThrow();
+    }
+
+    static int slotOf(String key) {
+        return KeySlot.of(key.getBytes(StandardCharsets.UTF_8));
+    }
+
+    String newId() {
+        String number = Integer.toString(++ids);
+        return "0".repeat(40 - number.length()) + number;
+    }
+
+    Server at(NodeAddress address) {
+        return all.get(address.port() - all.get(0).address.port());
+    }
+
+    List<Server> ofShard(int shard) {
+        int size = all.size() / primaries.length;
+        return all.subList(shard * size, (shard + 1) * size);
+    }
+
+    void written(Write write) {
+        write.lost = write.server != primaries[write.server.shard];
+        writes.add(write);
+        for (Server server : ofShard(write.server.shard)) {
+            server.syncSoon();
+        }
+        onWrite.accept(write);
+    }
+
+    void unlinkReplicasOf(Server primary) {
+        all.forEach(server -> server.linkUp &= server.follows != primary);
+    }
+
+    /** The replicas that the sentinels or the cluster could promote now. */
+    List<Server> candidates(int shard) {
+        return ofShard(shard).stream()
+                .filter(server -> !server.isPrimary() && server.runs() && server.side == 0 && !server.loading)
+                .toList();
+    }
+
+    void promote(Server replica) {
+        world.say(() -> replica + " is promoted at offset " + replica.offset);
+        replica.promote();
+        replica.epoch = primaries[replica.shard].epoch + 1;
+        everSplit |= primaries[replica.shard].alive;
+        primaries[replica.shard] = replica;
+        announcedAt[replica.shard] = world.now() + world.upTo(100 * World.MILLIS);
+        gossip(replica);
+        if (!cluster && !world.oneIn(4)) {
+            replica.closeConnections();
+        }
+        primaryChanged(replica);
+    }
+
+    void restartEmpty(Server server) {
+        world.say(() -> server + " starts again, empty, as a " + (server.isPrimary() ? "primary" : "replica"));
+        server.restartEmpty();
+        if (server == primaries[server.shard]) {
+            primaryChanged(server);
+        } else {
+            everSplit |= server.isPrimary();
+            recover();
+        }
+    }
+
+    private void primaryChanged(Server primary) {
+        for (Write write : writes) {
+            write.lost |= write.server.shard == primary.shard && !write.isIn(primary.newest);
+            if (write.lost && write.ofMove) {
+                damaged.set(slotOf(write.key));
+            }
+        }
+        if (moving >= 0) {
+            damaged.set(moving);
+        }
+        recover();
+    }
+
+    /** Lets each server that can be reached continue its work, and learn of the true primaries, each in its own time. */
+    void recover() {
+        for (Server server : all) {
+            server.syncSoon();
+            server.sockets.forEach(socket -> socket.serveSoon(world.upTo(World.MILLIS)));
+            world.later(world.upTo(60 * World.MILLIS), () -> reconfigure(server));
+        }
+    }
+
+    void reconfigure(Server server) {
+        Server primary = primaries[server.shard];
+        if (!server.runs() || server.side != 0) {
+            return;
+        }
+        gossip(server);
+        if (server != primary && server.follows != primary) {
+            world.say(() -> server + " follows " + primary + " now");
+            server.follow(primary);
+            if (!cluster && !world.oneIn(4)) { // as Sentinel does, unlike an operator's REPLICAOF
+                server.closeConnections();
+            }
+        }
+    }
+
+    private void gossip(Server server) {
+        server.owners = owners.clone();
+        server.primaries = primaries.clone();
+    }
+
+    /** {@code CLUSTER SETSLOT IMPORTING} and {@code MIGRATING}. */
+    void beginMove(int slot, Server from, Server to) {
+        moving = slot;
+        moved.set(slot);
+        gossip(from);
+        gossip(to);
+        to.importing = slot;
+        from.migrating = slot;
+        from.migratingTo = to;
+    }
+
+    /** {@code MIGRATE}. */
+    void migrate(String key, Server from, Server to) {
+        world.say(() -> key + " moves from " + from + " to " + to);
+        Write version = from.version(key);
+        to.write(version, key, version.value, null).ofMove = true;
+        from.write(version, key, null, null).ofMove = true;
+    }
+
+    /** {@code CLUSTER SETSLOT NODE} at the new owner. The other nodes learn of it later. */
+    void endMove(int slot, Server to) {
+        world.say(() -> to + " owns slot " + slot + " now");
+        moving = -1;
+        owners[slot] = to.shard;
+        to.importing = -1;
+        gossip(to);
+        recover();
+    }
+}

@@ -1,0 +1,300 @@
+package dev.lockstep.client.simulation;
+
+import dev.lockstep.client.internal.runtime.Connection;
+import io.lettuce.core.RedisException;
+import io.lettuce.core.protocol.RedisCommand;
+import java.nio.ByteBuffer;
+import java.util.ArrayDeque;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.function.Consumer;
+
+/**
+ * A TCP connection between a client and a server, with the client's event loop. Both directions keep their order, and either may stall.
+ * As with TCP, the server may still execute what the client had sent before it closed the connection.
+ */
+final class Socket implements Connection {
+
+    /** One command, from the client's write until its reply. */
+    final class Request {
+        final RedisCommand<?, ?, ?> command;
+        final List<String> words;
+        final Operation operation;
+        boolean blocked;
+        Object reply;
+        Write written;
+
+        /** The server's stream when it answered as a primary, and its epoch; -1 for a replica. */
+        Write newest;
+
+        int epoch;
+
+        private long blockedSince;
+
+        Request(RedisCommand<?, ?, ?> command, List<String> words, Operation operation) {
+            this.command = command;
+            this.words = words;
+            this.operation = operation;
+        }
+
+        Server server() {
+            return server;
+        }
+
+        void write(String key, String value) {
+            written = server.write(server.version(key), key, value, operation);
+        }
+
+        boolean blocksFor(double seconds) {
+            blockedSince = blocked ? blockedSince : world.now();
+            blocked = true;
+            return world.now() - blockedSince < seconds * 1e9;
+        }
+    }
+
+    private record Invalidation(String key) {}
+
+    private static final Object END = new Object();
+
+    final long id;
+    boolean asking;
+    boolean readsReplica;
+    boolean tracks;
+
+    private final World world;
+    private final Server server;
+    private final Client client;
+    private final ArrayDeque<Request> toServer = new ArrayDeque<>();
+    private final ArrayDeque<Object> toClient = new ArrayDeque<>();
+    private final ArrayDeque<RedisCommand<?, ?, ?>> unanswered = new ArrayDeque<>();
+    private final Set<String> tracked = new HashSet<>();
+    private long requestsStallUntil;
+    private long repliesStallUntil;
+    private long lastTaskAt;
+    private boolean serving;
+    private boolean delivering;
+    private boolean closedAtServer;
+    private boolean dropped;
+    private boolean lost;
+    private Runnable onRead = () -> {};
+    private Runnable onLoss = () -> {};
+    private Consumer<List<ByteBuffer>> onInvalidation = keys -> {};
+
+    /** @param client null for a test that only uses {@link Commands} */
+    Socket(World world, Server server, Client client, long id) {
+        this.world = world;
+        this.server = server;
+        this.client = client;
+        this.id = id;
+        server.sockets.add(this);
+    }
+
+    boolean isOf(Client other) {
+        return client == other;
+    }
+
+    @Override
+    public void execute(Runnable task) {
+        lastTaskAt = Math.max(lastTaskAt, world.now() + world.upTo(60 * World.MICROS));
+        client.pendingTasks++;
+        world.later(lastTaskAt - world.now(), () -> {
+            client.pendingTasks--;
+            task.run();
+        });
+    }
+
+    @Override
+    public boolean isEventLoop(Thread thread) {
+        return false;
+    }
+
+    @Override
+    public void onRead(Runnable hook) {
+        onRead = hook;
+    }
+
+    @Override
+    public void onLoss(Runnable hook) {
+        onLoss = hook;
+        if (lost) {
+            hook.run();
+        }
+    }
+
+    @Override
+    public void onInvalidation(Consumer<List<ByteBuffer>> hook) {
+        onInvalidation = hook;
+    }
+
+    @Override
+    public void write(RedisCommand<?, ?, ?> command) {
+        if (lost) {
+            command.completeExceptionally(new RedisException("Connection is closed"));
+        } else {
+            writeTogether(List.of(command), 0);
+            flush();
+        }
+    }
+
+    @Override
+    public void writeTogether(List<? extends RedisCommand<?, ?, ?>> commands, int length) {
+        for (RedisCommand<?, ?, ?> command : commands) {
+            Request request = new Request(command, Resp.words(command), client.operationOf(command));
+            unanswered.add(command);
+            if (!dropped && !closedAtServer) {
+                toServer.add(request);
+            }
+        }
+    }
+
+    @Override
+    public void flush() {
+        serveSoon(0);
+    }
+
+    @Override
+    public void drop() {
+        if (!dropped) {
+            dropped = true;
+            execute(this::lose);
+        }
+    }
+
+    private void lose() {
+        if (!lost) {
+            world.say(() -> client + " has lost " + this);
+            lost = true;
+            dropped = true;
+            onLoss.run();
+            while (!unanswered.isEmpty()) {
+                unanswered.poll().completeExceptionally(new RedisException("Connection disconnected"));
+            }
+            serveSoon(0);
+        }
+    }
+
+    /** Delays everything in each direction until these times. */
+    void stall(long requestsUntil, long repliesUntil) {
+        requestsStallUntil = Math.max(requestsStallUntil, requestsUntil);
+        repliesStallUntil = Math.max(repliesStallUntil, repliesUntil);
+    }
+
+    /** The server drops what it has not read. Replies that it has not yet written may get lost too. */
+    void closeAtServer() {
+        closedAtServer = true;
+        server.sockets.remove(this);
+        toServer.clear();
+        for (int i = world.below(toClient.size() + 1); i > 0; i--) {
+            toClient.pollLast();
+        }
+        send(END);
+    }
+
+    void track(String key) {
+        if (tracks) {
+            tracked.add(key);
+        }
+    }
+
+    /** @param key null for all keys */
+    void invalidate(String key) {
+        if (tracks && (key == null || tracked.remove(key))) {
+            send(new Invalidation(key));
+        }
+    }
+
+    void serveSoon(long after) {
+        if (!serving && !closedAtServer && (dropped || !toServer.isEmpty())) {
+            serving = true;
+            world.later(after + latency(), this::serve);
+        }
+    }
+
+    private long latency() {
+        return 20 * World.MICROS + world.upTo(world.oneIn(50) ? 3 * World.MILLIS : 200 * World.MICROS);
+    }
+
+    private void serve() {
+        serving = false;
+        if (world.now() < requestsStallUntil) {
+            serveSoon(requestsStallUntil - world.now());
+            return;
+        }
+        while (server.runs() && !toServer.isEmpty()) {
+            Request request = toServer.peek();
+            if (request.blocked && dropped) {
+                closeAtServer();
+                return;
+            }
+            request.reply = Commands.execute(server, this, request);
+            if (request.reply == Commands.NOT_YET) {
+                serveSoon(2 * World.MILLIS);
+                return;
+            }
+            request.newest = server.newest;
+            request.epoch = server.isPrimary() ? server.epoch : -1;
+            world.say(() -> server + " runs " + String.join(" ", request.words) + " of " + this + ": " + shown(request));
+            toServer.poll();
+            send(request);
+            if (!toServer.isEmpty() && world.oneIn(10)) { // a pipeline may arrive in several packets
+                serveSoon(0);
+                return;
+            }
+        }
+        if (server.runs() && dropped && !closedAtServer) {
+            closeAtServer();
+        }
+    }
+
+    private String shown(Request request) {
+        return request.words.get(0).equals("INFO")
+                ? server.info().role() + " of history " + Long.parseLong(server.history) + " at offset " + server.offset
+                : String.valueOf(request.reply);
+    }
+
+    private void send(Object message) {
+        toClient.add(message);
+        deliverSoon(0);
+    }
+
+    private void deliverSoon(long after) {
+        if (!delivering && !lost) {
+            delivering = true;
+            world.later(after + latency(), this::deliver);
+        }
+    }
+
+    private void deliver() {
+        delivering = false;
+        if (world.now() < repliesStallUntil) {
+            deliverSoon(repliesStallUntil - world.now());
+            return;
+        }
+        while (!lost && !toClient.isEmpty()) {
+            Object message = toClient.poll();
+            if (message instanceof Request request) {
+                onRead.run();
+                unanswered.poll();
+                if (request.operation != null) {
+                    request.operation.answered(request);
+                }
+                Resp.complete(request.command, request.reply);
+            } else if (message instanceof Invalidation changed) {
+                onRead.run();
+                onInvalidation.accept(changed.key == null ? null : List.of(Resp.bytes(changed.key)));
+            } else {
+                lose();
+            }
+            if (!toClient.isEmpty() && world.oneIn(10)) {
+                deliverSoon(0);
+                return;
+            }
+        }
+    }
+
+    @Override
+    public String toString() {
+        return "connection " + id + " to " + server;
+    }
+}

@@ -1,0 +1,112 @@
+package dev.lockstep.client.simulation;
+
+import dev.lockstep.client.internal.runtime.Scheduler;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.PriorityQueue;
+import java.util.SplittableRandom;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.BooleanSupplier;
+import java.util.function.Supplier;
+
+/** The clock, the dice and the story of one simulation. Time passes only from one scheduled step to the next. */
+final class World implements Scheduler {
+
+    static final long MICROS = 1_000;
+    static final long MILLIS = 1_000_000;
+
+    private record Step(long at, long number, Runnable action) implements Comparable<Step> {
+        @Override
+        public int compareTo(Step other) {
+            return at != other.at ? Long.compare(at, other.at) : Long.compare(number, other.number);
+        }
+    }
+
+    private final PriorityQueue<Step> steps = new PriorityQueue<>();
+    private final SplittableRandom random;
+    private final List<String> story;
+    private long now;
+    private long scheduled;
+    private String broken;
+
+    /** @param story gets the history in words; null to save that work */
+    World(long seed, List<String> story) {
+        this.random = new SplittableRandom(seed);
+        this.story = story;
+    }
+
+    @Override
+    public long now() {
+        return now;
+    }
+
+    @Override
+    public void later(long nanos, Runnable action) {
+        steps.add(new Step(now + Math.max(0, nanos), scheduled++, action));
+    }
+
+    @Override
+    public void execute(Runnable action) {
+        later(upTo(100 * MICROS), action);
+    }
+
+    /** The world goes on while a caller blocks. */
+    @Override
+    public void await(CompletableFuture<?> future, long nanos) {
+        long end = now + nanos;
+        later(nanos, () -> {});
+        runUntil(() -> future.isDone() || now >= end);
+        if (broken != null) {
+            throw new CancellationException();
+        }
+    }
+
+    /** Also stops when a promise is broken, or when nothing is left to do. */
+    void runUntil(BooleanSupplier done) {
+        while (broken == null && !steps.isEmpty() && !done.getAsBoolean()) {
+            Step step = steps.poll();
+            now = step.at;
+            try {
+                step.action.run();
+            } catch (RuntimeException e) {
+                breaks("A step has thrown " + e + " at " + Arrays.toString(Arrays.copyOf(e.getStackTrace(), 4)));
+            }
+        }
+    }
+
+    void breaks(String promise) {
+        if (broken == null) {
+            say(() -> "BROKEN: " + promise);
+            broken = promise;
+        }
+    }
+
+    /** The first broken promise; null if there is none. */
+    String broken() {
+        return broken;
+    }
+
+    void say(Supplier<String> what) {
+        if (story != null && broken == null) {
+            story.add(String.format(Locale.ROOT, "%9.3f ms  %s", now / 1e6, what.get()));
+        }
+    }
+
+    long upTo(long nanos) {
+        return random.nextLong(nanos + 1);
+    }
+
+    int below(int count) {
+        return random.nextInt(count);
+    }
+
+    boolean oneIn(int count) {
+        return below(count) == 0;
+    }
+
+    <T> T oneOf(List<T> choices) {
+        return choices.get(below(choices.size()));
+    }
+}
