@@ -201,6 +201,10 @@ public final class Generation {
     }
 
     private void replace(SpoolRecord next) throws IOException {
+        if (discarded) {
+            // The record would be a new file in a folder that is being removed.
+            throw new IOException(folder + " was discarded");
+        }
         next.write(folder);
         record = next;
     }

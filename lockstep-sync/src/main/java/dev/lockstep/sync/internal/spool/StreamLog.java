@@ -35,6 +35,9 @@ final class StreamLog implements StreamBytes {
     private volatile long end;
     private final List<String> findings = new ArrayList<>();
 
+    /** Held during an append, so that no file is created once {@link #close} has returned. */
+    private final Object appending = new Object();
+
     private final Object reading = new Object();
     /** Where the last read took place; guarded by {@code reading}. */
     private @Nullable SegmentReader reader;
@@ -108,6 +111,19 @@ final class StreamLog implements StreamBytes {
      * @throws SpoolFullException if there is no room left within the limit
      */
     void append(ByteBuf bytes) throws IOException {
+        synchronized (appending) {
+            checkOpen();
+            appendBlocks(bytes);
+        }
+    }
+
+    private synchronized void checkOpen() throws IOException {
+        if (closed) {
+            throw new IOException("The stream was closed");
+        }
+    }
+
+    private void appendBlocks(ByteBuf bytes) throws IOException {
         long reached = end;
         try {
             while (bytes.isReadable()) {
@@ -181,9 +197,7 @@ final class StreamLog implements StreamBytes {
                 waiting--;
             }
         }
-        if (closed) {
-            throw new IOException("The stream was closed");
-        }
+        checkOpen();
         if (offset < start) {
             throw new IOException("The stream is kept from offset " + start + " on, and was to be read from " + offset);
         }
@@ -252,9 +266,11 @@ final class StreamLog implements StreamBytes {
     }
 
     void close() throws IOException {
-        synchronized (this) {
-            closed = true;
-            notifyAll();
+        synchronized (appending) {
+            synchronized (this) {
+                closed = true;
+                notifyAll();
+            }
             last().close();
         }
         synchronized (reading) {

@@ -161,6 +161,17 @@ class SpoolTest {
     }
 
     @Test
+    void aDiscardedGenerationWritesNoRecord() throws Exception {
+        Path its = folder.resolve("generation");
+        Spool.Files noHousekeeping = new Spool.Files(new SpoolSpace(100_000), 1000, task -> {});
+        Generation generation = Generation.begin(its, new StreamStart(OLD, 100, 0), false, noHousekeeping);
+        generation.discard("of the test");
+
+        assertThatThrownBy(() -> generation.continuedAs(NEW)).isInstanceOf(IOException.class);
+        assertThat(SpoolRecord.read(its).history()).isEqualTo(OLD);
+    }
+
+    @Test
     void theStreamPassesThroughHistories() throws Exception {
         try (Spool spool = Spool.open(folder, LIMITS)) {
             Generation generation = spool.beginStream(new StreamStart(OLD, 100, 3));

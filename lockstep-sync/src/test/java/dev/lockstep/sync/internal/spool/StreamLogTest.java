@@ -57,6 +57,17 @@ class StreamLogTest {
         return Arrays.copyOfRange(bytes, (int) (from - START), (int) (to - START));
     }
 
+    @Test
+    void anAppendAfterTheDeletionCreatesNoFile() throws Exception {
+        StreamLog log = StreamLog.begin(folder, START, SEGMENT, space);
+        append(log, 0, 10);
+        log.delete();
+
+        assertThatThrownBy(() -> append(log, 10, 10)).isInstanceOf(IOException.class);
+        assertThat(folder).isEmptyDirectory();
+        assertThat(space.used()).isZero();
+    }
+
     private List<Path> files() throws IOException {
         try (Stream<Path> all = Files.list(folder)) {
             return all.sorted().toList();
