@@ -1,15 +1,11 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.apply.DoubtStore;
 import dev.lockstep.sync.internal.command.Words;
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.key.Slots;
 import dev.lockstep.sync.internal.outlet.Canaries;
-import dev.lockstep.sync.internal.outlet.Checkpoint;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.LeaseKeeper;
 import dev.lockstep.sync.internal.outlet.Outlets;
-import dev.lockstep.sync.internal.outlet.Ownership;
 import dev.lockstep.sync.internal.outlet.Replicated;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.outlet.TargetStore;
@@ -18,6 +14,7 @@ import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.source.SourcePause;
 import dev.lockstep.sync.internal.trouble.Divergence;
 import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.topology.internal.KeySlot;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -171,18 +168,18 @@ final class CutOverRun {
     private void removeOnce(List<SourcePause.Stand> stands, Proof proof) throws Setback, InterruptedException {
         try (Outlets outlets = context.connect()) {
             Replicated replicated = Replicated.by(outlets, context);
-            Replies records = outlets.records().replies(context.patience());
+            Replies records = outlets.records().replies();
             if (!forgotten) {
                 checkRemembered(stands, outlets, records);
             } else if (!proof.holds()) { // what would show that the target was emptied meanwhile may be gone
                 throw emptied();
             }
             forgotten = true;
-            records.ask(Words.of("DEL", TargetStore.RECORDS));
+            records.ask(Words.of("DEL", OwnKeys.RECORDS));
             replicated.await(context::now);
             removeOthers(outlets, records);
             keeper.rest(); // or else it would miss what goes now
-            records.ask(Words.of("DEL", Ownership.KEY, Ownership.EPOCHS));
+            records.ask(Words.of("DEL", OwnKeys.OWNER, OwnKeys.EPOCH));
             replicated.await(context::now);
         }
     }
@@ -198,7 +195,7 @@ final class CutOverRun {
                 throw emptied();
             }
             try {
-                if (!new Canaries(outlets, record, context.patience()).check().equals(record)) {
+                if (!new Canaries(outlets, record).check().equals(record)) {
                     throw emptied(); // of its latest writes
                 }
             } catch (Divergence e) {
@@ -216,11 +213,11 @@ final class CutOverRun {
     /** All but the records and the ownership. What a computation keeps in the target does not outlast its transaction. */
     private void removeOthers(Outlets outlets, Replies records) throws Setback, InterruptedException {
         List<CompletableFuture<Reply>> gone = new ArrayList<>();
-        gone.add(records.send(Words.of("UNLINK", DoubtStore.KEY)));
-        for (int slot = 0; slot < (outlets.isSharded() ? Slots.COUNT : 1); slot++) {
+        gone.add(records.send(Words.of("UNLINK", OwnKeys.DOUBTS)));
+        for (int slot = 0; slot < (outlets.isSharded() ? KeySlot.COUNT : 1); slot++) {
             gone.add(outlets.of(slot)
-                    .replies(context.patience())
-                    .send(Words.of("UNLINK", Checkpoint.key(slot), Replicated.key(slot))));
+                    .replies()
+                    .send(Words.of("UNLINK", OwnKeys.checkpoints(slot), OwnKeys.waitMarker(slot))));
         }
         for (CompletableFuture<Reply> each : gone) {
             records.await(each, Words.of("UNLINK"));

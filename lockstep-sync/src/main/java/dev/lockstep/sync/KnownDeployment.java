@@ -5,7 +5,6 @@ import dev.lockstep.sync.internal.custody.ShardNumbers;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.outlet.CopyMemory;
 import dev.lockstep.sync.internal.outlet.DeploymentIdentity;
-import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.server.Probe;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.Setback;
@@ -38,7 +37,7 @@ record KnownDeployment(DeploymentIdentity identity, Set<String> histories, CopyM
             throw new Setback("shard " + first.name() + " has no primary");
         }
         try (Probe probe = Probe.open(deployment, loops, first.primary().address())) {
-            Reply records = probe.ask("HGETALL", TargetStore.RECORDS);
+            Reply records = probe.ask("HGETALL", OwnKeys.RECORDS);
             if (records instanceof Reply.Failure refusal) {
                 LOG.warn(
                         "{} does not say whether it is the target of a copy itself: {}. Grant its user +hgetall and ~{}*",

@@ -1,8 +1,7 @@
 package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.command.Words;
-import dev.lockstep.sync.internal.outlet.Checkpoint;
-import dev.lockstep.sync.internal.outlet.TargetStore;
+import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import java.util.ArrayList;
 import java.util.List;
@@ -160,7 +159,7 @@ final class NeededRights {
                 Words.of("PING"),
                 Words.of("INFO"),
                 Words.of("SELECT", "0"),
-                Words.of("HGETALL", TargetStore.RECORDS),
+                Words.of("HGETALL", OwnKeys.RECORDS),
                 Words.of("REPLCONF", "ACK", "0"),
                 Words.of("PSYNC", "?", "-1")));
         needed.addAll(SINGLE_KEYS);
@@ -176,7 +175,7 @@ final class NeededRights {
 
     /** @param slot one that the node owns */
     static List<Words> ofTarget(int slot, boolean sharded, Existing existing) {
-        String key = Checkpoint.key(slot);
+        String key = OwnKeys.checkpoints(slot);
         List<Words> needed = new ArrayList<>(List.of(
                 Words.of("INFO"),
                 Words.of("CLIENT", "LIST"),

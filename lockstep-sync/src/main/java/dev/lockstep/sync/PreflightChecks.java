@@ -77,7 +77,7 @@ final class PreflightChecks {
         findings.add(new Finding(Weight.FAILS, what, advice));
     }
 
-    private static String number(long number) {
+    static String number(long number) {
         return String.format(Locale.ROOT, "%,d", number);
     }
 

@@ -2,17 +2,15 @@ package dev.lockstep.sync;
 
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
-import dev.lockstep.sync.internal.outlet.Checkpoint;
-import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.outlet.CopyMemory;
-import dev.lockstep.sync.internal.outlet.Ownership;
-import dev.lockstep.sync.internal.outlet.Replicated;
-import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.server.Probe;
+import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.trouble.Setback;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
@@ -21,8 +19,12 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Arrays;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
+import java.util.function.LongSupplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -38,12 +40,12 @@ final class PreflightRun {
 
     private final SyncSettings settings;
     private final EventLoopGroup loops;
-    private final CopyContext.Clocks clocks;
+    private final LongSupplier wallClock;
 
-    PreflightRun(SyncSettings settings, EventLoopGroup loops, CopyContext.Clocks clocks) {
+    PreflightRun(SyncSettings settings, EventLoopGroup loops, LongSupplier wallClock) {
         this.settings = settings;
         this.loops = loops;
-        this.clocks = clocks;
+        this.wallClock = wallClock;
     }
 
     /**
@@ -52,6 +54,7 @@ final class PreflightRun {
      * @throws SyncException if something surely stands in the way
      */
     void require(Topology from, Topology to) throws InterruptedException {
+        checkApart(from, to);
         try {
             List<ServerFacts> sources = new ArrayList<>();
             for (NodeAddress node : primaries(from)) {
@@ -85,12 +88,13 @@ final class PreflightRun {
 
     /** The thorough look, which takes a second or two. */
     Preflight run(Topology from, Topology to) throws InterruptedException {
+        checkApart(from, to);
         try {
             List<NodeAddress> primaries = primaries(from);
             List<ServerFacts> sources = new ArrayList<>();
             for (NodeAddress node : primaries) {
                 try (Probe probe = Probe.open(settings.source(), loops, node)) {
-                    sources.add(probe.thoroughly(NeededRights.ofSource(), clocks.millis(), OF_SOURCE));
+                    sources.add(probe.thoroughly(NeededRights.ofSource(), wallClock, OF_SOURCE));
                 }
             }
             List<ServerFacts> targets = new ArrayList<>();
@@ -101,12 +105,12 @@ final class PreflightRun {
             for (NodeAddress node : primaries(to)) {
                 try (Probe probe = Probe.open(settings.target(), loops, node)) {
                     if (targets.isEmpty()) {
-                        owner = probe.text("GET", Ownership.KEY);
+                        owner = probe.text("GET", OwnKeys.OWNER);
                         held = held(probe, here.isSourceOf(there.memory()) ? there.memory() : CopyMemory.NOTHING);
                     }
                     targets.add(probe.thoroughly(
                             NeededRights.ofTarget(slotOf(to, node), isSharded(), settings.existing()),
-                            clocks.millis(),
+                            wallClock,
                             OF_TARGET));
                 }
             }
@@ -132,6 +136,40 @@ final class PreflightRun {
             return new Preflight(findings);
         } catch (Setback e) {
             throw new SyncException("A check failed: " + e.getMessage() + ". Try again", e);
+        }
+    }
+
+    /** What is copied into itself would never be in step: each write to the target were news from the source. */
+    private static void checkApart(Topology source, Topology target) {
+        Set<@Nullable String> processes = new HashSet<>();
+        for (Shard shard : source.shards()) {
+            Stream.concat(Stream.ofNullable(shard.primary()), shard.replicas().stream())
+                    .forEach(node -> processes.add(node.runId()));
+        }
+        for (Shard shard : target.shards()) {
+            Node primary = shard.primary();
+            if (primary != null && primary.runId() != null && processes.contains(primary.runId())) {
+                throw new SyncException("The server " + primary.address()
+                        + " of the target belongs to the source too; expected two deployments. Check both URIs");
+            }
+        }
+    }
+
+    /**
+     * A copy back to where its source is copied from would never end.
+     *
+     * @return the source
+     */
+    KnownDeployment checkNoCircle(Topology from, Topology to) throws InterruptedException {
+        try {
+            KnownDeployment here = KnownDeployment.look(settings.source(), from, loops);
+            String circle = here.circleWith(KnownDeployment.look(settings.target(), to, loops), settings.selection());
+            if (circle != null) {
+                throw new SyncException(circle);
+            }
+            return here;
+        } catch (Setback e) {
+            throw new SyncException("A check before the copy failed: " + e.getMessage() + ". Start again", e);
         }
     }
 
@@ -175,9 +213,8 @@ final class PreflightRun {
 
     private static DeploymentFacts.Held held(Probe probe, CopyMemory memory) throws Setback, InterruptedException {
         Reply own = probe.ask(
-                "EXISTS", TargetStore.RECORDS, Ownership.KEY, Ownership.EPOCHS, Checkpoint.key(0), Replicated.key(0));
-        return new DeploymentFacts.Held(
-                memory.isBegun(), memory.selection(), own instanceof Reply.Count count ? count.value() : 0);
+                "EXISTS", OwnKeys.RECORDS, OwnKeys.OWNER, OwnKeys.EPOCH, OwnKeys.checkpoints(0), OwnKeys.waitMarker(0));
+        return new DeploymentFacts.Held(memory.isBegun(), memory.selection(), Replies.number(own, 0));
     }
 
     /** Who has no replica does not count what it writes; then all that it is sent is taken for writes. */
@@ -237,8 +274,6 @@ final class PreflightRun {
                             + (settings.spoolBytes() >> 20) + " MiB: its snapshot may not fit",
                     "Give more with --spool-size"));
         }
-        return findings.isEmpty()
-                ? Arrays.asList(new Finding(Weight.OK, "The spool " + folder + " has room", ""))
-                : findings;
+        return findings.isEmpty() ? List.of(new Finding(Weight.OK, "The spool " + folder + " has room", "")) : findings;
     }
 }

@@ -2,6 +2,7 @@ package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.custody.Custody;
 import dev.lockstep.sync.internal.custody.ShardNumbers;
+import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.outlet.Target;
@@ -73,6 +74,20 @@ final class ShardCopies implements AutoCloseable {
     /** Which lane has which slot. */
     Custody custody() {
         return custody;
+    }
+
+    /** Starts the copies of all shards from the target's records. */
+    void resume(List<ShardRecord> records) {
+        ShardNumbers numbers = ShardNumbers.of(shards(), records);
+        String unknown = numbers.unknown();
+        if (unknown == null) {
+            begin(numbers);
+        } else if (sharded) {
+            custody.lost(unknown);
+        } else {
+            throw new SyncException("The target was copied to from another source: " + unknown
+                    + ". Delete its keys that begin with " + OwnKeys.PREFIX + " for a new full copy");
+        }
     }
 
     /** Begins to copy all shards; none is being copied. What the spools have of other shards by these numbers is not used. */

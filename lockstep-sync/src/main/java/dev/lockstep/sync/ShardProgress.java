@@ -27,7 +27,7 @@ final class ShardProgress implements CopyProgress {
     private long latestUnits;
     private long setbacks;
     private boolean emptyTold;
-    private boolean ended;
+
     private @Nullable RuntimeException failure;
 
     /** @param clock monotonic nanoseconds */
@@ -131,16 +131,11 @@ final class ShardProgress implements CopyProgress {
     public void ended(@Nullable RuntimeException why) {
         RuntimeException seen = SyncException.seen(why);
         synchronized (this) {
-            ended = true;
             failure = seen;
         }
         if (seen != null) {
             tell(() -> listener.ended(shard, seen));
         }
-    }
-
-    synchronized boolean hasEnded() {
-        return ended;
     }
 
     synchronized @Nullable RuntimeException failure() {

@@ -1,5 +1,7 @@
 package dev.lockstep.sync;
 
+import dev.lockstep.topology.internal.KeySlot;
+
 /**
  * The slot of a key in a Redis Cluster.
  *
@@ -14,6 +16,6 @@ public final class Slots {
 
     /** The slot of a key. */
     public static int of(byte[] key) {
-        return dev.lockstep.sync.internal.key.Slots.of(key);
+        return KeySlot.of(key);
     }
 }

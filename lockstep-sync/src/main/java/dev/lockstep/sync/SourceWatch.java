@@ -1,7 +1,7 @@
 package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.custody.ShardNumbers;
-import dev.lockstep.sync.internal.key.Slots;
+import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.Outlets;
 import dev.lockstep.sync.internal.outlet.TargetStore;
@@ -85,7 +85,7 @@ final class SourceWatch implements AutoCloseable {
         for (int lane : lanes.gone()) {
             try (Outlets outlets = context.connect()) {
                 lanes.end(lane);
-                new TargetStore(outlets, context.patience()).forget(lane);
+                new TargetStore(outlets).forget(lane);
                 lanes.remove(lane);
             } catch (Setback e) {
                 LOG.info("Source shard {} is to be forgotten: {}", lane, e.getMessage());
@@ -106,7 +106,7 @@ final class SourceWatch implements AutoCloseable {
 
     private boolean isForgotten() throws InterruptedException {
         try (Outlets outlets = context.connect()) {
-            new TargetStore(outlets, context.patience()).forgetAll();
+            new TargetStore(outlets).forgetAll();
             return true;
         } catch (Setback e) {
             LOG.info("What the target remembers is to be forgotten: {}", e.getMessage());
@@ -121,7 +121,7 @@ final class SourceWatch implements AutoCloseable {
                 List<Shard> shards = lanes.shards();
                 for (Shard shard : shards) {
                     SlotView view = nodes.view(shard.name()).slots();
-                    if (!view.isAtRest() || !view.owned().equals(Slots.bits(shard.slots()))) {
+                    if (!view.isAtRest() || !view.owned().equals(SlotSets.of(shard.slots()))) {
                         lanes.hindered("slots of source shard " + shard.name()
                                 + " are moving; a new full copy begins when they have stopped");
                         return false;

@@ -1,34 +1,24 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.custody.ShardNumbers;
-import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.CopyMemory;
 import dev.lockstep.sync.internal.outlet.LeaseKeeper;
-import dev.lockstep.sync.internal.outlet.Outlets;
 import dev.lockstep.sync.internal.outlet.Ownership;
-import dev.lockstep.sync.internal.outlet.ShardRecord;
-import dev.lockstep.sync.internal.outlet.Target;
-import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.server.LinkOpener;
 import dev.lockstep.sync.internal.source.SourcePause;
 import dev.lockstep.sync.internal.trouble.Obstacle;
-import dev.lockstep.sync.internal.trouble.Setback;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
-import dev.lockstep.topology.Node;
-import dev.lockstep.topology.Shard;
-import dev.lockstep.topology.Topology;
 import dev.lockstep.topology.TopologyWatcher;
 import io.netty.channel.EventLoopGroup;
 import java.time.Duration;
+import java.util.ArrayDeque;
+import java.util.Deque;
 import java.util.HashMap;
-import java.util.HashSet;
-import java.util.List;
+import java.util.Iterator;
 import java.util.Map;
-import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -54,16 +44,19 @@ public final class Sync implements AutoCloseable {
     private static final long LOOK_MILLIS = 20;
 
     private final long started = System.nanoTime();
-    private final NetworkThreads threads;
+
     private final EventLoopGroup sourceLoops;
-    private final EventLoopGroup targetLoops;
+
     private final TopologyWatcher source;
-    private final TopologyWatcher target;
+
     private final LeaseKeeper keeper;
     private final CopyContext context;
     private final SyncSettings settings;
     private final ShardCopies lanes;
     private final @Nullable SourceWatch watch;
+
+    /** Closes what the constructor opened, last first. */
+    private final Deque<Runnable> closers;
 
     /** A copy from this deployment; where to is said next. */
     public static From from(Deployment source) {
@@ -85,58 +78,58 @@ public final class Sync implements AutoCloseable {
         }
     }
 
-    private Sync(SyncSettings settings) {
+    private Sync(SyncSettings settings, Deque<Runnable> closers) throws InterruptedException {
         this.settings = settings;
-        this.threads = NetworkThreads.start();
-        this.sourceLoops = LinkOpener.loops("lockstep-source", 1);
-        this.targetLoops = LinkOpener.loops("lockstep-target", 1);
-        TopologyWatcher from = null;
-        TopologyWatcher to = null;
-        LeaseKeeper owner = null;
-        ShardCopies begun = null;
+        this.closers = closers;
+        NetworkThreads threads = opened(NetworkThreads.start(), NetworkThreads::close);
+        EventLoopGroup targetLoops = opened(LinkOpener.loops("lockstep-target", 1), Sync::shutDown);
+        this.sourceLoops = opened(LinkOpener.loops("lockstep-source", 1), Sync::shutDown);
+        this.source = opened(TopologyWatcher.open(settings.source(), threads.resources()), TopologyWatcher::close);
+        TopologyWatcher target =
+                opened(TopologyWatcher.open(settings.target(), threads.resources()), TopologyWatcher::close);
+        PreflightRun checks = new PreflightRun(settings, targetLoops, System::currentTimeMillis);
+        checks.require(source.current(), target.current());
+        this.context = new CopyContext(
+                settings.target(),
+                target,
+                targetLoops,
+                new Ownership(settings.owner(), SyncSettings.run()),
+                System::nanoTime,
+                System::currentTimeMillis,
+                settings.options(System::nanoTime));
+        KnownDeployment known = checks.checkNoCircle(source.current(), target.current());
+        this.keeper = opened(LeaseKeeper.start(context), LeaseKeeper::close);
+        TargetPreparation preparation = new TargetPreparation(context, settings, known);
+        CopyMemory memory = preparation.prepare(keeper.memory());
         try {
-            from = TopologyWatcher.open(settings.source(), threads.resources());
-            to = TopologyWatcher.open(settings.target(), threads.resources());
-            checkApart(from.current(), to.current());
-            CopyContext.Clocks clocks = new CopyContext.Clocks(System::nanoTime, System::currentTimeMillis);
-            new PreflightRun(settings, targetLoops, clocks).require(from.current(), to.current());
-            this.context = new CopyContext(
-                    new Target(settings.target(), to),
-                    new CopyContext.Doors(new LinkOpener(settings.target()), targetLoops),
-                    new Ownership(settings.owner(), SyncSettings.run()),
-                    settings.target().timeout(),
-                    clocks,
-                    settings.asked(System::nanoTime));
-            KnownDeployment known = checkNoCircle(from.current(), to.current());
-            owner = LeaseKeeper.start(context);
-            this.source = from;
-            this.target = to;
-            this.keeper = owner;
-            CopyMemory memory = new TargetPreparation(context, settings, known).prepare(owner.memory());
-            try {
-                checkNoCircle(from.current(), to.current()); // one may have begun at the same time
-            } catch (SyncException | Obstacle e) {
-                forget(memory);
-                throw e;
-            }
-            begun = new ShardCopies(settings, context, from, sourceLoops);
-            this.lanes = begun;
-            this.watch = begin(memory.lanes());
-        } catch (RuntimeException | InterruptedException e) {
-            if (begun != null) {
-                begun.close();
-            }
-            close(from, to, owner);
-            if (e instanceof InterruptedException) {
-                Thread.currentThread().interrupt();
-                throw new SyncException("Interrupted before the copy began", e);
-            }
-            throw e instanceof Obstacle obstacle ? SyncException.of(obstacle) : (RuntimeException) e;
+            // A copy in the other direction may have begun at the same time.
+            checks.checkNoCircle(source.current(), target.current());
+        } catch (SyncException | Obstacle e) {
+            preparation.undo(memory);
+            throw e;
         }
+        this.lanes = opened(new ShardCopies(settings, context, source, sourceLoops), ShardCopies::close);
+        lanes.resume(memory.lanes());
+        this.watch = lanes.isSharded() ? opened(SourceWatch.start(lanes, context), SourceWatch::close) : null;
+    }
+
+    private <T> T opened(T resource, Consumer<T> close) {
+        closers.push(() -> close.accept(resource));
+        return resource;
     }
 
     static Sync start(SyncSettings settings) {
-        return new Sync(settings);
+        Deque<Runnable> closers = new ArrayDeque<>();
+        try {
+            return new Sync(settings, closers);
+        } catch (InterruptedException e) {
+            runAll(closers.iterator());
+            Thread.currentThread().interrupt();
+            throw new SyncException("Interrupted before the copy began", e);
+        } catch (RuntimeException e) {
+            runAll(closers.iterator());
+            throw e instanceof Obstacle obstacle ? SyncException.of(obstacle) : e;
+        }
     }
 
     /** Looks at both sides, and changes nothing. */
@@ -145,75 +138,13 @@ public final class Sync implements AutoCloseable {
         try (NetworkThreads threads = NetworkThreads.start();
                 TopologyWatcher from = TopologyWatcher.open(settings.source(), threads.resources());
                 TopologyWatcher to = TopologyWatcher.open(settings.target(), threads.resources())) {
-            checkApart(from.current(), to.current());
-            return new PreflightRun(
-                            settings, loops, new CopyContext.Clocks(System::nanoTime, System::currentTimeMillis))
-                    .run(from.current(), to.current());
+
+            return new PreflightRun(settings, loops, System::currentTimeMillis).run(from.current(), to.current());
         } catch (Obstacle e) {
             throw SyncException.of(e);
         } finally {
-            loops.shutdownGracefully(0, 1, java.util.concurrent.TimeUnit.SECONDS);
+            shutDown(loops);
         }
-    }
-
-    /** What is copied into itself would never be in step: each write to the target were news from the source. */
-    private static void checkApart(Topology source, Topology target) {
-        Set<@Nullable String> processes = new HashSet<>();
-        for (Shard shard : source.shards()) {
-            Stream.concat(Stream.ofNullable(shard.primary()), shard.replicas().stream())
-                    .forEach(node -> processes.add(node.runId()));
-        }
-        for (Shard shard : target.shards()) {
-            Node primary = shard.primary();
-            if (primary != null && primary.runId() != null && processes.contains(primary.runId())) {
-                throw new SyncException("The server " + primary.address()
-                        + " of the target belongs to the source too; expected two deployments. Check both URIs");
-            }
-        }
-    }
-
-    /**
-     * A copy back to where its source is copied from would never end.
-     *
-     * @return the source
-     */
-    private KnownDeployment checkNoCircle(Topology from, Topology to) throws InterruptedException {
-        try {
-            KnownDeployment here = KnownDeployment.look(settings.source(), from, targetLoops);
-            String circle =
-                    here.circleWith(KnownDeployment.look(settings.target(), to, targetLoops), settings.selection());
-            if (circle != null) {
-                throw new SyncException(circle);
-            }
-            return here;
-        } catch (Setback e) {
-            throw new SyncException("A check before the copy failed: " + e.getMessage() + ". Start again", e);
-        }
-    }
-
-    /** What was written down for a copy that does not begin; one that had begun before goes on another time. */
-    private void forget(CopyMemory before) throws InterruptedException {
-        if (!before.isBegun()) {
-            try (Outlets outlets = context.connect()) {
-                new TargetStore(outlets, context.patience()).forgetCopy();
-            } catch (Setback e) {
-                LOG.warn("The target still has records of a copy that did not begin: {}", e.getMessage());
-            }
-        }
-    }
-
-    private @Nullable SourceWatch begin(List<ShardRecord> records) {
-        ShardNumbers numbers = ShardNumbers.of(lanes.shards(), records);
-        String unknown = numbers.unknown();
-        if (unknown == null) {
-            lanes.begin(numbers);
-        } else if (lanes.isSharded()) {
-            lanes.custody().lost(unknown);
-        } else {
-            throw new SyncException("The target was copied to from another source: " + unknown
-                    + ". Delete its keys that begin with " + OwnKeys.PREFIX + " for a new full copy");
-        }
-        return lanes.isSharded() ? SourceWatch.start(lanes, context) : null;
     }
 
     /** How far it is. */
@@ -296,11 +227,7 @@ public final class Sync implements AutoCloseable {
     /** Stops it: what is under way is committed. It can be started again from there. */
     @Override
     public void close() {
-        try {
-            endLanes();
-        } finally {
-            close(source, target, keeper);
-        }
+        runAll(closers.iterator());
     }
 
     private void endLanes() {
@@ -310,18 +237,18 @@ public final class Sync implements AutoCloseable {
         lanes.close();
     }
 
-    private void close(@Nullable TopologyWatcher from, @Nullable TopologyWatcher to, @Nullable LeaseKeeper owner) {
-        if (owner != null) {
-            owner.close();
+    /** Runs all of them, even if one throws. */
+    private static void runAll(Iterator<Runnable> closers) {
+        if (closers.hasNext()) {
+            try {
+                closers.next().run();
+            } finally {
+                runAll(closers);
+            }
         }
-        if (from != null) {
-            from.close();
-        }
-        if (to != null) {
-            to.close();
-        }
-        sourceLoops.shutdownGracefully(0, 1, java.util.concurrent.TimeUnit.SECONDS);
-        targetLoops.shutdownGracefully(0, 1, java.util.concurrent.TimeUnit.SECONDS);
-        threads.close();
+    }
+
+    private static void shutDown(EventLoopGroup loops) {
+        loops.shutdownGracefully(0, 1, TimeUnit.SECONDS);
     }
 }

@@ -4,6 +4,7 @@ import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.binder.MeterBinder;
+import java.util.Locale;
 import java.util.function.Supplier;
 import java.util.function.ToDoubleFunction;
 import java.util.function.ToLongFunction;
@@ -48,7 +49,7 @@ public final class SyncMeters implements MeterBinder {
         gauge(registry, "lockstep.sync.lag.seconds", "seconds", SyncMeters::lagSeconds);
         for (SyncProgress.Phase phase : SyncProgress.Phase.values()) {
             Gauge.builder("lockstep.sync.shards", () -> count(phase))
-                    .tag("phase", phase.name().toLowerCase(java.util.Locale.ROOT))
+                    .tag("phase", phase.name().toLowerCase(Locale.ROOT))
                     .register(registry);
         }
         gauge(

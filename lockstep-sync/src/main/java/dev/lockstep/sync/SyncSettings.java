@@ -16,6 +16,7 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
@@ -23,38 +24,38 @@ import org.jspecify.annotations.Nullable;
 /** Says what is copied where, and what it may take. Immutable; every method that changes something returns another one. */
 public final class SyncSettings {
 
-    private static final long SPOOL_BYTES = 8L << 30;
-
     private final Deployment source;
     private final Deployment target;
-    private final Path spool;
-    private final long spoolBytes;
-    private final Manner manner;
-    private final Consent consent;
+    private final Choices choices;
 
-    /**
-     * How it is copied.
-     *
-     * @param existing null if it was not said
-     */
-    private record Manner(
-            @Nullable Existing existing,
-            Selection selection,
-            long keysPerSecond,
-            long bytesPerSecond,
-            SyncListener listener) {}
+    /** What the user may set. Only {@link #with} changes one, before it is shared. */
+    private static final class Choices implements Cloneable {
+        Path spool = Path.of("lockstep-spool");
+        long spoolBytes = 8L << 30;
 
-    /** The guards that the user has switched off. */
-    private record Consent(boolean fullSource, boolean loss) {}
+        @Nullable
+        Existing existing;
 
-    private SyncSettings(
-            Deployment source, Deployment target, Path spool, long spoolBytes, Manner manner, Consent consent) {
+        Selection selection = Selection.ALL;
+        long keysPerSecond;
+        long bytesPerSecond;
+        SyncListener listener = SyncListener.NONE;
+        boolean ignoresSourceMemory;
+        boolean acceptsLoss;
+
+        Choices copy() {
+            try {
+                return (Choices) clone();
+            } catch (CloneNotSupportedException e) {
+                throw new AssertionError(e);
+            }
+        }
+    }
+
+    private SyncSettings(Deployment source, Deployment target, Choices choices) {
         this.source = source;
         this.target = target;
-        this.spool = spool;
-        this.spoolBytes = spoolBytes;
-        this.manner = manner;
-        this.consent = consent;
+        this.choices = choices;
     }
 
     static SyncSettings of(Deployment source, Deployment target) {
@@ -63,13 +64,7 @@ public final class SyncSettings {
                     "A URI names a database (" + source.database() + " and " + target.database()
                             + "), and a copy takes each to that of the same number; leave it out, and choose by --databases");
         }
-        return new SyncSettings(
-                source,
-                target,
-                Path.of("lockstep-spool"),
-                SPOOL_BYTES,
-                new Manner(null, Selection.ALL, 0, 0, SyncListener.NONE),
-                new Consent(false, false));
+        return new SyncSettings(source, target, new Choices());
     }
 
     /**
@@ -77,7 +72,7 @@ public final class SyncSettings {
      * set. The same copy started again with the same folder goes on from what is there.
      */
     public SyncSettings spool(Path folder) {
-        return new SyncSettings(source, target, folder, spoolBytes, manner, consent);
+        return with(next -> next.spool = folder);
     }
 
     /** How many bytes that folder may take for each shard of the source; 8 GiB if not set. */
@@ -85,7 +80,7 @@ public final class SyncSettings {
         if (most < 1 << 20) {
             throw new IllegalArgumentException("A spool of " + most + " bytes; expected at least 1 MiB");
         }
-        return new SyncSettings(source, target, spool, most, manner, consent);
+        return with(next -> next.spoolBytes = most);
     }
 
     /**
@@ -93,8 +88,7 @@ public final class SyncSettings {
      * nothing: see {@link SyncListener#sourceIsEmpty}.
      */
     public SyncSettings existing(Existing existing) {
-        return with(
-                new Manner(existing, selection(), manner.keysPerSecond(), manner.bytesPerSecond(), manner.listener()));
+        return with(next -> next.existing = existing);
     }
 
     /**
@@ -102,7 +96,7 @@ public final class SyncSettings {
      * refuse writes, or evict keys. Off if not set.
      */
     public SyncSettings ignoreSourceMemory(boolean ignore) {
-        return new SyncSettings(source, target, spool, spoolBytes, manner, new Consent(ignore, consent.loss()));
+        return with(next -> next.ignoresSourceMemory = ignore);
     }
 
     /**
@@ -112,7 +106,7 @@ public final class SyncSettings {
      * <p>It holds for each shard until that is live again: a later loss ends the copy as usual.
      */
     public SyncSettings acceptLoss(boolean accept) {
-        return new SyncSettings(source, target, spool, spoolBytes, manner, new Consent(consent.fullSource(), accept));
+        return with(next -> next.acceptsLoss = accept);
     }
 
     /**
@@ -144,12 +138,7 @@ public final class SyncSettings {
     }
 
     private SyncSettings choosing(Set<Integer> databases, KeyFilter keys) {
-        return with(new Manner(
-                manner.existing(),
-                new Selection(databases, keys),
-                manner.keysPerSecond(),
-                manner.bytesPerSecond(),
-                manner.listener()));
+        return with(next -> next.selection = new Selection(databases, keys));
     }
 
     private static List<Glob> globs(String... patterns) {
@@ -163,12 +152,12 @@ public final class SyncSettings {
      * @throws IllegalArgumentException if it is negative
      */
     public SyncSettings keysPerSecond(long most) {
-        return with(new Manner(manner.existing(), selection(), rate(most), manner.bytesPerSecond(), manner.listener()));
+        return with(next -> next.keysPerSecond = rate(most));
     }
 
     /** As {@link #keysPerSecond}, but how many bytes. */
     public SyncSettings bytesPerSecond(long most) {
-        return with(new Manner(manner.existing(), selection(), manner.keysPerSecond(), rate(most), manner.listener()));
+        return with(next -> next.bytesPerSecond = rate(most));
     }
 
     private static long rate(long most) {
@@ -180,16 +169,17 @@ public final class SyncSettings {
 
     /** Who is told what happens; nobody if not set. */
     public SyncSettings listener(SyncListener listener) {
-        return with(
-                new Manner(manner.existing(), selection(), manner.keysPerSecond(), manner.bytesPerSecond(), listener));
+        return with(next -> next.listener = listener);
     }
 
     SyncListener listener() {
-        return manner.listener();
+        return choices.listener;
     }
 
-    private SyncSettings with(Manner other) {
-        return new SyncSettings(source, target, spool, spoolBytes, other, consent);
+    private SyncSettings with(Consumer<Choices> change) {
+        Choices next = choices.copy();
+        change.accept(next);
+        return new SyncSettings(source, target, next);
     }
 
     /**
@@ -222,37 +212,36 @@ public final class SyncSettings {
     }
 
     long spoolBytes() {
-        return spoolBytes;
+        return choices.spoolBytes;
     }
 
     Existing existing() {
-        return Objects.requireNonNullElse(manner.existing(), Existing.REPLACE);
+        return Objects.requireNonNullElse(choices.existing, Existing.REPLACE);
     }
 
     /** Whether a source without a key may have the target's keys removed. */
     boolean replacesByNothing() {
-        return manner.existing() == Existing.REPLACE || manner.existing() == Existing.WIPE;
+        return choices.existing == Existing.REPLACE || choices.existing == Existing.WIPE;
     }
 
     boolean ignoresSourceMemory() {
-        return consent.fullSource();
+        return choices.ignoresSourceMemory;
     }
 
     boolean acceptsLoss() {
-        return consent.loss();
+        return choices.acceptsLoss;
     }
 
     Selection selection() {
-        return manner.selection();
+        return choices.selection;
     }
 
     /** @param clock monotonic nanoseconds */
-    CopyContext.Asked asked(LongSupplier clock) {
-        return new CopyContext.Asked(
+    CopyContext.Options options(LongSupplier clock) {
+        return new CopyContext.Options(
                 nameOf(source),
                 selection(),
-                new Throttle(
-                        new RateLimit(manner.keysPerSecond(), clock), new RateLimit(manner.bytesPerSecond(), clock)),
+                new Throttle(new RateLimit(choices.keysPerSecond, clock), new RateLimit(choices.bytesPerSecond, clock)),
                 replacesByNothing(),
                 acceptsLoss(),
                 new LeftOut(listener()));
@@ -278,7 +267,7 @@ public final class SyncSettings {
     Path folder() {
         CRC32C names = new CRC32C();
         names.update((nameOf(source) + " " + nameOf(target)).getBytes(StandardCharsets.UTF_8));
-        return spool.resolve(Long.toHexString(names.getValue()));
+        return choices.spool.resolve(Long.toHexString(names.getValue()));
     }
 
     private static String nameOf(Deployment deployment) {

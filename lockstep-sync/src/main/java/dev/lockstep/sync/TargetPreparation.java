@@ -4,7 +4,7 @@ import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.command.Words;
 import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.key.Slots;
+import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.CopyMemory;
 import dev.lockstep.sync.internal.outlet.KeyWalk;
@@ -18,7 +18,6 @@ import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.Setback;
 import java.util.List;
-import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -71,7 +70,7 @@ final class TargetPreparation {
             }
         }
         try (Outlets outlets = context.connect()) {
-            TargetStore store = new TargetStore(outlets, context.patience());
+            TargetStore store = new TargetStore(outlets);
             if (remembered.isBegun() && !isAnother) {
                 store.write(context.selection(), source.identity());
                 return remembered;
@@ -109,6 +108,17 @@ final class TargetPreparation {
         }
     }
 
+    /** What was written down for a copy that does not begin; one that had begun before goes on another time. */
+    void undo(CopyMemory before) throws InterruptedException {
+        if (!before.isBegun()) {
+            try (Outlets outlets = context.connect()) {
+                new TargetStore(outlets).forgetCopy();
+            } catch (Setback e) {
+                LOG.warn("The target still has records of a copy that did not begin: {}", e.getMessage());
+            }
+        }
+    }
+
     private void announce(Outlets outlets) throws Setback, InterruptedException {
         Counted counted = count(outlets, MOST_PAGES);
         if (counted.keys > 0) {
@@ -119,11 +129,7 @@ final class TargetPreparation {
     private Counted count(Outlets outlets, int mostPages) throws Setback, InterruptedException {
         Counted counted = new Counted();
         KeyWalk walk = new KeyWalk(
-                outlets,
-                new KeyWalk.Scope(Slots.all(), context.selection(), -1),
-                KeyWalk.Wanted.ALL,
-                context.patience(),
-                counted);
+                outlets, new KeyWalk.Scope(SlotSets.all(), context.selection(), -1), KeyWalk.Wanted.ALL, counted);
         for (int page = 0; page < mostPages && counted.keys < MOST_COUNTED && walk.page(); page++) {
             // on
         }
@@ -151,15 +157,11 @@ final class TargetPreparation {
         Counted counted = count(outlets, Integer.MAX_VALUE);
         if (counted.example != null) {
             throw new SyncException("The target has " + (counted.keys < MOST_COUNTED ? "" : "at least ")
-                    + number(counted.keys)
+                    + PreflightChecks.number(counted.keys)
                     + " keys already, such as '" + counted.example + "' (database " + counted.database
                     + "), and " + who + " brought them; expected none (--existing fail). Empty it, or begin with"
                     + " --existing replace, which removes what the source does not have, or --existing wipe");
         }
-    }
-
-    private static String number(long number) {
-        return String.format(Locale.ROOT, "%,d", number);
     }
 
     private static final class Counted implements KeyWalk.Step {
@@ -180,7 +182,7 @@ final class TargetPreparation {
     private void empty(Outlets outlets) throws Setback, InterruptedException {
         Replicated replicated = Replicated.by(outlets, context);
         for (Outlet outlet : outlets.all()) {
-            Replies node = outlet.replies(context.patience());
+            Replies node = outlet.replies();
             boolean keepsOwner = outlet == outlets.of(0);
             CompletableFuture<Reply> begun = node.send(Words.of("MULTI"));
             CompletableFuture<Reply> queued = node.send(Words.of("FLUSHALL", "ASYNC"));

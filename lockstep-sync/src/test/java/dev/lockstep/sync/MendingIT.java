@@ -5,7 +5,7 @@ import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
-import dev.lockstep.sync.internal.apply.DoubtStore;
+import dev.lockstep.sync.internal.key.OwnKeys;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
@@ -77,7 +77,7 @@ class MendingIT {
                 checkMended(source, target);
                 Awaitility.await()
                         .atMost(BOUND)
-                        .untilAsserted(() -> assertThat(target.primary().command("SCARD", DoubtStore.KEY))
+                        .untilAsserted(() -> assertThat(target.primary().command("SCARD", OwnKeys.DOUBTS))
                                 .isEqualTo(0L));
                 assertThat(sync.progress().isInStep()).isTrue();
             }
@@ -147,7 +147,7 @@ class MendingIT {
             writer.flush();
             start(source, target).close();
             there.send("SET", "in doubt", "something else");
-            there.send("SADD", DoubtStore.KEY, "1 0 in doubt", "1 1 in doubt", "2 0 of another shard");
+            there.send("SADD", OwnKeys.DOUBTS, "1 0 in doubt", "1 1 in doubt", "2 0 of another shard");
             there.send("SELECT", "1");
             there.send("DEL", "in doubt");
             there.flush();
@@ -156,7 +156,7 @@ class MendingIT {
                 assertThat(sync.progress().isInStep()).isTrue();
                 Awaitility.await()
                         .atMost(BOUND)
-                        .untilAsserted(() -> assertThat(target.primary().command("SCARD", DoubtStore.KEY))
+                        .untilAsserted(() -> assertThat(target.primary().command("SCARD", OwnKeys.DOUBTS))
                                 .isEqualTo(1L));
             }
         }

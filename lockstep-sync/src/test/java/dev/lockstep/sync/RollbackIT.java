@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.contentOf;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
-import dev.lockstep.sync.internal.outlet.TargetStore;
+import dev.lockstep.sync.internal.key.OwnKeys;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -31,7 +31,7 @@ class RollbackIT {
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone().start()) {
             Copies.inStep(Copies.slow(source, target, spool), BOUND).close();
-            assertThat(((List<?>) target.primary().command("HKEYS", TargetStore.RECORDS))
+            assertThat(((List<?>) target.primary().command("HKEYS", OwnKeys.RECORDS))
                             .stream().map(String::valueOf))
                     .containsExactlyInAnyOrder("1", "selection", "source", "begun", "format");
         }
@@ -69,7 +69,7 @@ class RollbackIT {
     private void runOlder(LocalDeployment source, LocalDeployment target) throws IOException, InterruptedException {
         String jar = System.getProperty("lockstep.older-jar");
         if (jar.contains("471e93b")) {
-            String line = "HDEL '" + TargetStore.RECORDS + "' source begun format";
+            String line = "HDEL '" + OwnKeys.RECORDS + "' source begun format";
             assertThat(Path.of("../docs/upgrade.md"))
                     .content(StandardCharsets.UTF_8)
                     .contains(line);

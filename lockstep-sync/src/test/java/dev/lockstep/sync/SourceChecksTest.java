@@ -24,7 +24,7 @@ class SourceChecksTest {
         "maxmemory:10000000 maxmemory_policy:noeviction used_memory:9990000 repl_backlog_size:100000, FAILS"
     })
     void onlyABacklogThatTheCopyBringsAndThatDoesHarmIsRefused(String fields, String weight) {
-        String info = ("used_memory:9500000 repl_backlog_size:1000000 " + fields).replace(" ", "\r\n");
+        String info = (fields + " used_memory:9500000 repl_backlog_size:1000000").replace(" ", "\r\n");
         ServerFacts server = ServerFacts.of(new NodeAddress("host", 1), new Reply.Status(info), Map.of());
         assertThat(SourceChecks.memory(server, false)
                         .map(finding -> finding.weight().name())

@@ -6,10 +6,10 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.key.SlotTags;
-import dev.lockstep.sync.internal.key.Slots;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
-import dev.lockstep.sync.internal.outlet.TargetStore;
 import io.lettuce.core.RedisException;
 import io.lettuce.core.cluster.RedisClusterClient;
 import io.lettuce.core.cluster.api.StatefulRedisClusterConnection;
@@ -97,10 +97,10 @@ class SourceSlotsIT {
     /** Waits until the lane of one slot is the only one that has another. */
     private static void awaitTaken(LocalDeployment target, int slot, int with) {
         Awaitility.await().atMost(BOUND).until(() -> {
-            List<?> told = (List<?>) target.primary().command("HVALS", TargetStore.RECORDS);
+            List<?> told = (List<?>) target.primary().command("HVALS", OwnKeys.RECORDS);
             List<BitSet> have = told.stream()
                     .filter(text -> String.valueOf(text).startsWith("generation="))
-                    .map(text -> Slots.bits(
+                    .map(text -> SlotSets.of(
                             ShardRecord.parse(1, String.valueOf(text)).slots()))
                     .filter(slots -> slots.get(slot))
                     .toList();

@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
-import dev.lockstep.sync.internal.key.Slots;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.internal.KeySlot;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -24,7 +24,7 @@ class SweepIT {
     private static final String TIME = "4102444800123"; // in 2100
 
     /** Of keys with {k}. */
-    private static final int SLOT = Slots.of("k".getBytes(StandardCharsets.US_ASCII));
+    private static final int SLOT = KeySlot.of("k".getBytes(StandardCharsets.US_ASCII));
 
     @TempDir
     Path folder;

@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
-import dev.lockstep.sync.internal.outlet.TargetStore;
 import java.nio.file.Path;
 import java.time.Duration;
 import org.awaitility.Awaitility;
@@ -30,7 +30,7 @@ class TargetRestartIT {
     }
 
     private static ShardRecord record(LocalDeployment target) {
-        return ShardRecord.parse(1, String.valueOf(target.primary(0).command("HGET", TargetStore.RECORDS, "1")));
+        return ShardRecord.parse(1, String.valueOf(target.primary(0).command("HGET", OwnKeys.RECORDS, "1")));
     }
 
     /** Until it is remembered that everything is there: nobody would apply it again by himself. */

@@ -2,7 +2,7 @@ package dev.lockstep.sync;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.key.Slots;
+import dev.lockstep.topology.internal.KeySlot;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.api.StatefulRedisConnection;
@@ -59,7 +59,7 @@ final class Writer implements AutoCloseable {
         }
         StatefulRedisConnection<String, String> connection = bySlot.isEmpty()
                 ? first
-                : java.util.Objects.requireNonNull(bySlot.get(Slots.of(key.getBytes(StandardCharsets.UTF_8))));
+                : java.util.Objects.requireNonNull(bySlot.get(KeySlot.of(key.getBytes(StandardCharsets.UTF_8))));
         ProtocolKeyword name = new ProtocolKeyword() {
             @Override
             public byte[] getBytes() {

@@ -16,7 +16,7 @@ record BothSides(SideReader source, SideReader target, ExecutorService threads) 
     record Both<T>(T source, T target) {}
 
     List<Both<KeyState>> states(List<byte[]> keys) throws InterruptedException {
-        return together(reader -> () -> reader.states(keys));
+        return join(threads.submit(() -> target.states(keys)), source.states(keys));
     }
 
     /** One key, its elements given to what {@code sinks} makes for each side. */
@@ -24,15 +24,6 @@ record BothSides(SideReader source, SideReader target, ExecutorService threads) 
         return BothSides.<KeyReading<E>>join(
                         threads.submit(() -> target.read(List.of(key), sinks)), source.read(List.of(key), sinks))
                 .get(0);
-    }
-
-    private interface Reading<T> {
-        List<T> read() throws InterruptedException;
-    }
-
-    private <T> List<Both<T>> together(Function<SideReader, Reading<T>> what) throws InterruptedException {
-        Reading<T> there = what.apply(target);
-        return join(threads.submit(there::read), what.apply(source).read());
     }
 
     private static <T> List<Both<T>> join(Future<List<T>> there, List<T> here) throws InterruptedException {

@@ -102,7 +102,7 @@ final class Explanation {
                 ? "length " + lengths.source()
                 : "length " + lengths.source() + " against " + lengths.target();
         return switch (type) {
-            case "string" -> length + (length.contains("against") ? "" : ", other bytes");
+            case "string" -> length + (lengths.source().equals(lengths.target()) ? ", other bytes" : "");
             case "list" ->
                 length
                         + (found.first() == Long.MAX_VALUE

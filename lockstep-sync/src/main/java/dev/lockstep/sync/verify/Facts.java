@@ -2,7 +2,9 @@ package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.key.KeyText;
-import dev.lockstep.sync.internal.key.Slots;
+import dev.lockstep.sync.internal.server.Keyspace;
+import dev.lockstep.topology.internal.InfoText;
+import dev.lockstep.topology.internal.KeySlot;
 import io.lettuce.core.RedisException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -22,7 +24,6 @@ import org.jspecify.annotations.Nullable;
 /** The facts that the servers of one side tell of themselves, beside their keys. */
 final class Facts {
 
-    private static final Pattern DATABASE = Pattern.compile("(?m)^db(\\d+):keys=(\\d+)");
     private static final Pattern MOVING = Pattern.compile("\\[(\\d+)-[<>]-");
 
     private final Side side;
@@ -35,10 +36,7 @@ final class Facts {
     Map<Integer, Long> keysByDatabase() throws InterruptedException {
         Map<Integer, Long> keys = new TreeMap<>();
         for (String text : askAll("INFO", "keyspace")) {
-            Matcher database = DATABASE.matcher(text);
-            while (database.find()) {
-                keys.merge(Integer.valueOf(database.group(1)), Long.valueOf(database.group(2)), Long::sum);
-            }
+            Keyspace.of(new InfoText(text)).forEach(line -> keys.merge(line.database(), line.keys(), Long::sum));
         }
         return keys;
     }
@@ -82,7 +80,7 @@ final class Facts {
 
     /** The slots of which some keys are with their next owner already. */
     BitSet movingSlots() throws InterruptedException {
-        BitSet moving = new BitSet(Slots.COUNT);
+        BitSet moving = new BitSet(KeySlot.COUNT);
         if (side.isCluster()) {
             for (String nodes : askAll("CLUSTER", "NODES")) {
                 movingSlots(nodes, moving);

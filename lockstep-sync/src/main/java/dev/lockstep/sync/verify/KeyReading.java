@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -156,20 +157,16 @@ final class KeyReading<E extends Elements> {
         return made;
     }
 
-    private interface Told {
-        void number(long number);
-    }
-
-    private static Reply.Tokens number(Told told) {
+    private static Reply.Tokens number(LongConsumer consumer) {
         return new Reply.Tokens() {
             @Override
             public void text(@Nullable ByteBuffer text, int depth, int index) {
-                told.number(0); // a null: there is no such key any more
+                consumer.accept(0); // a null: there is no such key any more
             }
 
             @Override
             public void number(long number, int depth, int index) {
-                told.number(number);
+                consumer.accept(number);
             }
         };
     }

@@ -2,6 +2,8 @@ package dev.lockstep.sync.verify;
 
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.Causes;
+import dev.lockstep.topology.internal.InfoText;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisException;
 import io.lettuce.core.RedisURI;
@@ -11,6 +13,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutionException;
@@ -70,7 +73,7 @@ final class NodeReads implements AutoCloseable {
             return node;
         } catch (ExecutionException | TimeoutException e) {
             opening.thenAccept(StatefulRedisConnection::closeAsync);
-            throw new RedisException("no connection to " + address + ": " + rootOf(e), e);
+            throw new RedisException("no connection to " + address + ": " + Causes.rootText(e), e);
         }
     }
 
@@ -107,8 +110,9 @@ final class NodeReads implements AutoCloseable {
                 throw new RedisException(address + " refuses " + asked.commandName() + ": " + asked.refusal());
             }
         }
-        runId = field(info, "run_id");
-        int version = version(field(info, "redis_version"));
+        InfoText fields = new InfoText(info.toString());
+        runId = Objects.requireNonNullElse(fields.field("run_id"), "");
+        int version = version(Objects.requireNonNullElse(fields.field("redis_version"), ""));
         traits =
                 new ServerTraits(knows[0], knows[1], version >= COUNTERS_SINCE, version >= READ_COUNTS_SINCE, knows[2]);
     }
@@ -117,15 +121,6 @@ final class NodeReads implements AutoCloseable {
     private static int version(String text) {
         Matcher numbers = VERSION.matcher(text);
         return numbers.lookingAt() ? 100 * Integer.parseInt(numbers.group(1)) + Integer.parseInt(numbers.group(2)) : 0;
-    }
-
-    private static String field(CharSequence info, String name) {
-        return info.toString()
-                .lines()
-                .filter(line -> line.startsWith(name + ":"))
-                .map(line -> line.substring(name.length() + 1).strip())
-                .findFirst()
-                .orElse("");
     }
 
     static String text(@Nullable ByteBuffer bytes) {
@@ -171,17 +166,9 @@ final class NodeReads implements AutoCloseable {
             Throwable loss = ask.loss();
             if (loss != null) {
                 close();
-                throw new RedisException("the connection to " + address + " was lost: " + rootOf(loss), loss);
+                throw new RedisException("the connection to " + address + " was lost: " + Causes.rootText(loss), loss);
             }
         }
-    }
-
-    static String rootOf(Throwable failure) {
-        Throwable root = failure;
-        while (root.getCause() != null && root.getCause() != root) {
-            root = root.getCause();
-        }
-        return root.getMessage() == null ? root.getClass().getSimpleName() : root.getMessage();
     }
 
     /** Gives the connection up; what is unanswered ends. */

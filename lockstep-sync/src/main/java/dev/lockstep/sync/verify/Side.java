@@ -1,18 +1,19 @@
 package dev.lockstep.sync.verify;
 
-import dev.lockstep.sync.internal.key.Slots;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.TopologyException;
 import dev.lockstep.topology.TopologyWatcher;
+import dev.lockstep.topology.internal.KeySlot;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisException;
 import io.lettuce.core.protocol.ProtocolVersion;
 import io.lettuce.core.resource.ClientResources;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -138,11 +139,11 @@ final class Side implements AutoCloseable {
     /** The shard of each slot, or null where none is known. */
     @Nullable
     String[] owners() {
-        String[] owners = new String[Slots.COUNT];
+        String[] owners = new String[KeySlot.COUNT];
         if (watcher != null) {
             for (Shard shard : watcher.current().shards()) {
                 for (SlotRange range : shard.slots()) {
-                    java.util.Arrays.fill(owners, range.first(), range.last() + 1, shard.name());
+                    Arrays.fill(owners, range.first(), range.last() + 1, shard.name());
                 }
             }
         }
@@ -172,10 +173,10 @@ final class Side implements AutoCloseable {
             return deployment.seeds().get(0);
         }
         List<Shard> shards = watcher.current().shards();
-        Shard shard = isCluster() ? watcher.current().shardOf(Slots.of(key)) : shards.get(0);
+        Shard shard = isCluster() ? watcher.current().shardOf(KeySlot.of(key)) : shards.get(0);
         if (shard == null || shard.primary() == null) {
             throw new RedisException(
-                    isCluster() ? "no primary is known for slot " + Slots.of(key) : "no primary is known");
+                    isCluster() ? "no primary is known for slot " + KeySlot.of(key) : "no primary is known");
         }
         return shard.primary().address();
     }

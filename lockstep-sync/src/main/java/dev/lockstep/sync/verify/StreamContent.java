@@ -40,11 +40,7 @@ final class StreamContent implements Content {
         if (!begun) {
             begun = true;
             return List.of(
-                    Ask.of(
-                            new Marks(0, server.streamCounters() ? Set.copyOf(MARKS) : OLD_MARKS),
-                            "XINFO",
-                            "STREAM",
-                            key),
+                    Ask.of(new Marks(server.streamCounters() ? Set.copyOf(MARKS) : OLD_MARKS), "XINFO", "STREAM", key),
                     Ask.of(new Groups(), "XINFO", "GROUPS", key),
                     entries());
         }
@@ -110,18 +106,18 @@ final class StreamContent implements Content {
 
     /** What a stream says of itself, as names and values at one depth. */
     private final class Marks implements Reply.Tokens {
-        private final int outer;
+
         private final Set<String> wanted;
         private String name = "";
 
-        Marks(int outer, Set<String> wanted) {
-            this.outer = outer;
+        Marks(Set<String> wanted) {
+
             this.wanted = wanted;
         }
 
         @Override
         public void text(@Nullable ByteBuffer bytes, int depth, int index) {
-            if (depth != outer + 1 || bytes == null) {
+            if (depth != 1 || bytes == null) {
                 return;
             }
             if (index % 2 == 0) {
@@ -135,7 +131,7 @@ final class StreamContent implements Content {
 
         @Override
         public void number(long number, int depth, int index) {
-            if (depth == outer + 1 && index % 2 == 1 && wanted.contains(name)) {
+            if (depth == 1 && index % 2 == 1 && wanted.contains(name)) {
                 feed.name(ByteBuffer.wrap(name.getBytes(StandardCharsets.UTF_8)))
                         .body(number)
                         .end(Part.STREAM);

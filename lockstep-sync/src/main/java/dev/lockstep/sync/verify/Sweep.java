@@ -1,8 +1,9 @@
 package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.SyncException;
-import dev.lockstep.sync.internal.key.Slots;
+import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.server.RateLimit;
+import dev.lockstep.topology.internal.KeySlot;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
@@ -48,14 +49,12 @@ final class Sweep {
         }
         Facts facts = new Facts(side);
         String[] owners = side.owners();
-        BitSet all = new BitSet(Slots.COUNT);
-        all.set(0, Slots.COUNT);
-        scan(all, pages);
+        scan(SlotSets.all(), pages);
         long since = side.clock().getAsLong();
         while (true) {
             String[] now = side.owners();
             BitSet moved = facts.movingSlots();
-            for (int slot = 0; slot < Slots.COUNT; slot++) {
+            for (int slot = 0; slot < KeySlot.COUNT; slot++) {
                 if (!Objects.equals(owners[slot], now[slot])) {
                     moved.set(slot);
                 }
@@ -104,10 +103,10 @@ final class Sweep {
     }
 
     private void scan(ShardScan scan, BitSet slots, Pages pages) throws InterruptedException {
-        boolean all = slots.cardinality() == Slots.COUNT;
+        boolean all = slots.cardinality() == KeySlot.COUNT;
         for (List<byte[]> told = scan.next(); told != null; told = scan.next()) {
             List<byte[]> page = told.stream()
-                    .filter(key -> settings.filter().takes(key) && (all || slots.get(Slots.of(key))))
+                    .filter(key -> settings.filter().takes(key) && (all || slots.get(KeySlot.of(key))))
                     .toList();
             if (!page.isEmpty()) {
                 rate.take(page.size());

@@ -22,6 +22,7 @@ import java.util.concurrent.Future;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /** One comparison from its beginning to its end. Belongs to the thread that runs it, which also tells how it goes on. */
@@ -170,17 +171,13 @@ final class VerifyRun implements AutoCloseable {
                 || !KeyState.differences(states.source(), states.target()).isEmpty();
     }
 
-    private interface Now {
-        VerifyProgress get();
-    }
-
-    private Now now(VerifyProgress.Phase phase, DatabasePair pair, long total, Settler settler) {
+    private Supplier<VerifyProgress> now(VerifyProgress.Phase phase, DatabasePair pair, long total, Settler settler) {
         return () -> new VerifyProgress(
                 phase, pair.source(), keys.get(), total, differing.get(), unsettled.get(), settler.open(), elapsed());
     }
 
     /** Waits for the work, and tells meanwhile how it goes on; that the settler failed ends it as well. */
-    private <T> T await(Future<?> settling, Future<T> work, Now now) throws InterruptedException {
+    private <T> T await(Future<?> settling, Future<T> work, Supplier<VerifyProgress> now) throws InterruptedException {
         try {
             while (true) {
                 listener.onProgress(now.get());

@@ -2,9 +2,9 @@ package dev.lockstep.sync.verify;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.key.Slots;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.KeySlot;
 import io.lettuce.core.LettuceFutures;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisFuture;
@@ -82,7 +82,7 @@ final class Writes implements AutoCloseable {
 
     private StatefulRedisConnection<byte[], byte[]> connection(byte[] key) {
         LocalServer server = homes.computeIfAbsent(
-                deployment.mode() == Deployment.Mode.CLUSTER ? Slots.of(key) : 0,
+                deployment.mode() == Deployment.Mode.CLUSTER ? KeySlot.of(key) : 0,
                 slot -> deployment.mode() == Deployment.Mode.CLUSTER ? servers.primary(slot) : servers.primary());
         return connections.computeIfAbsent(server, made -> {
             RedisURI uri = deployment.dataNode(new NodeAddress(made.host(), made.port()));

@@ -1,12 +1,13 @@
 package dev.lockstep.sync.internal.apply;
 
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
 import dev.lockstep.sync.internal.command.Resp;
 import dev.lockstep.sync.internal.outlet.Outlet;
 import dev.lockstep.sync.internal.rdb.RdbString;
 import dev.lockstep.sync.internal.server.PassingErrors;
 import dev.lockstep.sync.internal.server.Reply;
 import io.netty.buffer.ByteBuf;
-import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -20,7 +21,7 @@ final class Batch implements Consumer<Reply> {
 
     private static final int STRINGS_TOGETHER = 64;
     private static final int STRING_BYTES = 32 << 10;
-    private static final byte[] MSET = "MSET".getBytes(StandardCharsets.US_ASCII);
+    private static final byte[] MSET = ascii("MSET");
 
     private final Outlet to;
     private final long from;

@@ -1,10 +1,13 @@
 package dev.lockstep.sync.internal.apply;
 
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
 import dev.lockstep.sync.internal.command.Effect;
 import dev.lockstep.sync.internal.command.ExpectedReply;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.command.Words;
-import dev.lockstep.sync.internal.outlet.Checkpoint;
+import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.outlet.Libraries;
 import dev.lockstep.sync.internal.outlet.Outlet;
 import dev.lockstep.sync.internal.outlet.Outlets;
@@ -14,8 +17,6 @@ import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.KeyDiffers;
 import dev.lockstep.sync.internal.trouble.Obstacle;
 import dev.lockstep.sync.internal.trouble.Setback;
-import java.nio.charset.StandardCharsets;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashMap;
@@ -56,42 +57,53 @@ public final class CrossSlots {
     private final Outlets outlets;
     private final Supplier<BitSet> slots;
     private final Selection selection;
-    private final Duration patience;
     private final Libraries libraries;
 
     /** @param slots of the source shard, as it has them now */
-    public CrossSlots(
-            Outlets outlets, Supplier<BitSet> slots, Selection selection, Duration patience, Libraries libraries) {
+    public CrossSlots(Outlets outlets, Supplier<BitSet> slots, Selection selection, Libraries libraries) {
         this.selection = selection;
         this.libraries = libraries;
         this.outlets = outlets;
         this.slots = slots;
-        this.patience = patience;
     }
 
     void apply(Plan.Step.Crossing step, Parts parts) throws Setback, InterruptedException {
-        Effect effect = step.effect();
-        if (effect instanceof Effect.Relocation relocation) {
-            relocate(relocation, parts);
-        } else if (effect instanceof Effect.Transfer transfer) {
-            transfer(transfer, parts);
-        } else if (effect instanceof Effect.Computation computation) {
-            compute(computation, parts);
-        } else if (effect instanceof Effect.Flush flush) {
-            flush(slots.get(), flush.allDatabases() ? -1 : step.database(), parts);
-        } else if (effect instanceof Effect.FlushSlots flush) {
-            BitSet some = new BitSet();
-            flush.slots().forEach(range -> some.set(range.first(), range.last() + 1));
-            some.and(slots.get());
-            flush(some, -1, parts);
-        } else if (effect instanceof Effect.Functions functions) {
-            libraries.changed();
-            for (Outlet outlet : outlets.all()) {
-                change(functions, outlet);
+        step.effect().acceptAcross(new Effect.AcrossVisitor() {
+            @Override
+            public void visit(Effect.Relocation relocation) throws Setback, InterruptedException {
+                relocate(relocation, parts);
             }
-        } else {
-            throw new IllegalStateException("Sync cannot apply " + effect);
-        }
+
+            @Override
+            public void visit(Effect.Transfer transfer) throws Setback, InterruptedException {
+                transfer(transfer, parts);
+            }
+
+            @Override
+            public void visit(Effect.Computation computation) throws Setback, InterruptedException {
+                compute(computation, parts);
+            }
+
+            @Override
+            public void visit(Effect.Flush flush) throws Setback, InterruptedException {
+                flush(slots.get(), flush.allDatabases() ? -1 : step.database(), parts);
+            }
+
+            @Override
+            public void visit(Effect.FlushSlots flush) throws Setback, InterruptedException {
+                BitSet some = SlotSets.of(flush.slots());
+                some.and(slots.get());
+                flush(some, -1, parts);
+            }
+
+            @Override
+            public void visit(Effect.Functions functions) throws Setback, InterruptedException {
+                libraries.changed();
+                for (Outlet outlet : outlets.all()) {
+                    change(functions, outlet);
+                }
+            }
+        });
     }
 
     /** What holds something that came behind the flush has been flushed; what does not may be flushed again. */
@@ -103,7 +115,7 @@ public final class CrossSlots {
                 left.clear(slot);
             }
         }
-        new Sweep(outlets, left, selection, patience).all(database);
+        new Sweep(outlets, left, selection).all(database);
     }
 
     /** A slot that has to give something must not have gone on without that. */
@@ -174,7 +186,7 @@ public final class CrossSlots {
         }
         for (int i = 0; i < values.size(); i++) {
             int place = computation.strangers().get(i);
-            byte[] name = ascii(Checkpoint.key(computation.slot()) + ":copy:" + place);
+            byte[] name = ascii(OwnKeys.checkpoints(computation.slot()) + ":copy:" + place);
             byte[] value = Replies.bytes(at(words.slot(place)).await(values.get(i), dump(words.bytes(place))));
             names.put(place, name);
             if (value != null) {
@@ -189,7 +201,7 @@ public final class CrossSlots {
 
     private void change(Effect.Functions functions, Outlet outlet) throws Setback, InterruptedException {
         try {
-            outlet.replies(patience).ask(functions.words());
+            outlet.replies().ask(functions.words());
         } catch (Obstacle e) {
             if (!functions.mayFail()) {
                 throw e;
@@ -198,7 +210,7 @@ public final class CrossSlots {
     }
 
     private Replies at(int slot) {
-        return outlets.of(slot).replies(patience);
+        return outlets.of(slot).replies();
     }
 
     private static Words dump(byte[] key) {
@@ -207,9 +219,5 @@ public final class CrossSlots {
 
     private static TargetCommand applied(byte[]... words) {
         return new TargetCommand(0, Words.of(words), ExpectedReply.ANY);
-    }
-
-    private static byte[] ascii(String text) {
-        return text.getBytes(StandardCharsets.US_ASCII);
     }
 }

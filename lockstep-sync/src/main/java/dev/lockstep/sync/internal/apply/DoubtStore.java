@@ -1,9 +1,10 @@
 package dev.lockstep.sync.internal.apply;
 
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
 import dev.lockstep.sync.internal.command.Words;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.key.SlotTags;
 import dev.lockstep.sync.internal.outlet.Replicated;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
@@ -18,9 +19,6 @@ import java.util.function.LongSupplier;
 /** Keeps, in the target, the keys of one source shard that are in doubt. Confined to one thread. */
 public final class DoubtStore {
 
-    /** A set of texts: the number of the source shard, the database, the key. */
-    public static final String KEY = OwnKeys.PREFIX + "{" + SlotTags.of(0) + "}:doubts";
-
     private static final int TOGETHER = 1_000;
 
     private final Replies records;
@@ -33,12 +31,12 @@ public final class DoubtStore {
         this.records = records;
         this.replicated = replicated;
         this.clock = clock;
-        this.lane = (lane + " ").getBytes(StandardCharsets.US_ASCII);
+        this.lane = ascii(lane + " ");
     }
 
     public List<DatabaseKey> read() throws Setback, InterruptedException {
         List<DatabaseKey> keys = new ArrayList<>();
-        for (Reply each : Replies.elements(records.ask(Words.of("SMEMBERS", KEY)))) {
+        for (Reply each : Replies.elements(records.ask(Words.of("SMEMBERS", OwnKeys.DOUBTS)))) {
             byte[] text = Replies.bytes(each);
             if (text != null && Arrays.mismatch(text, lane) == lane.length) {
                 keys.add(parse(text));
@@ -58,13 +56,14 @@ public final class DoubtStore {
                     Integer.parseInt(database),
                     Arrays.copyOfRange(text, Math.min(space + 1, text.length), text.length));
         } catch (NumberFormatException e) {
-            throw new Obstacle("The set " + KEY + " in the target has a member that no copy has written. Delete the"
-                    + " keys that begin with " + OwnKeys.PREFIX + " for a new full copy");
+            throw new Obstacle(
+                    "The set " + OwnKeys.DOUBTS + " in the target has a member that no copy has written. Delete the"
+                            + " keys that begin with " + OwnKeys.PREFIX + " for a new full copy");
         }
     }
 
     private byte[] text(DatabaseKey key) {
-        byte[] database = (key.database() + " ").getBytes(StandardCharsets.US_ASCII);
+        byte[] database = ascii(key.database() + " ");
         byte[] text =
                 Arrays.copyOf(lane, lane.length + database.length + key.name().remaining());
         System.arraycopy(database, 0, text, lane.length, database.length);
@@ -94,8 +93,8 @@ public final class DoubtStore {
     private void change(String command, List<DatabaseKey> keys) throws Setback, InterruptedException {
         for (int from = 0; from < keys.size(); from += TOGETHER) {
             List<byte[]> words = new ArrayList<>();
-            words.add(command.getBytes(StandardCharsets.US_ASCII));
-            words.add(KEY.getBytes(StandardCharsets.US_ASCII));
+            words.add(ascii(command));
+            words.add(ascii(OwnKeys.DOUBTS));
             keys.subList(from, Math.min(keys.size(), from + TOGETHER)).forEach(key -> words.add(text(key)));
             records.ask(Words.of(words.toArray(byte[][]::new)));
         }

@@ -22,7 +22,7 @@ import org.slf4j.LoggerFactory;
 
 /**
  * The keys of one source shard that the target may hold otherwise than the source does, until they have been copied again.
- * Confined to one thread, but for {@link #told}.
+ * Confined to one thread, but for {@link #report}.
  */
 public final class Doubts {
     /* A target, a primary that lets keys expire by its own clock, may have let one go that the source has renewed. Then what
@@ -53,13 +53,13 @@ public final class Doubts {
     /** Fields of hashes that are all that is in doubt of them: some servers name ones that have never been there. */
     private final Map<DatabaseKey, Set<ByteBuffer>> fields = new HashMap<>();
 
-    private final Queue<Told> told = new ConcurrentLinkedQueue<>();
+    private final Queue<Report> reports = new ConcurrentLinkedQueue<>();
     private final Selection selection;
     private boolean renewalsMayHaveFailed;
     private int logged;
 
     /** @param fields all that is in doubt; null for the whole key */
-    private record Told(DatabaseKey key, @Nullable Set<ByteBuffer> fields) {}
+    private record Report(DatabaseKey key, @Nullable Set<ByteBuffer> fields) {}
 
     /** @param selection what is copied: nothing else is in doubt */
     public Doubts(Selection selection) {
@@ -67,12 +67,12 @@ public final class Doubts {
     }
 
     /** A command had another effect than at the source. By any thread. */
-    void told(TargetCommand command, String why) {
+    void report(TargetCommand command, TargetCommand.Mismatch mismatch) {
         List<DatabaseKey> its = keysOf(command.database(), command.words());
-        Set<ByteBuffer> some = why.equals(TargetCommand.NO_SUCH_FIELD) ? fieldsOf(command.words()) : null;
-        its.forEach(key -> told.add(new Told(key, some)));
+        Set<ByteBuffer> some = mismatch.lacksField() ? fieldsOf(command.words()) : null;
+        its.forEach(key -> reports.add(new Report(key, some)));
         if (logged++ < MOST_LOGGED && !its.isEmpty()) {
-            LOG.info("{}: {}; the {} is copied again", command.words().name(), why, its.get(0));
+            LOG.info("{}: {}; the {} is copied again", command.words().name(), mismatch.why(), its.get(0));
         }
     }
 
@@ -91,7 +91,7 @@ public final class Doubts {
 
     /** Takes what was told. */
     void take() {
-        for (Told next = told.poll(); next != null; next = told.poll()) {
+        for (Report next = reports.poll(); next != null; next = reports.poll()) {
             DatabaseKey key = next.key();
             Set<ByteBuffer> before = fields.get(key);
             boolean isWhole = next.fields() == null || (keys.containsKey(key) && before == null);
@@ -254,7 +254,7 @@ public final class Doubts {
 
     /** Nothing is in doubt any more, since everything is copied anew. */
     public void forgetAll() {
-        told.clear();
+        reports.clear();
         fields.clear();
         keys.clear();
         unwritten.clear();

@@ -1,5 +1,7 @@
 package dev.lockstep.sync.internal.apply;
 
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.SearchCommands;
 import dev.lockstep.sync.internal.command.Unit;
@@ -8,7 +10,6 @@ import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.source.SourceReader;
 import dev.lockstep.sync.internal.trouble.Setback;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -116,7 +117,7 @@ public final class ForeignCommands {
     }
 
     private static int number(Reply reply) {
-        return reply instanceof Reply.Count count ? (int) count.value() : 0;
+        return (int) Replies.number(reply, 0);
     }
 
     private @Nullable List<byte[]> keysOfOne(Words words) throws Setback, InterruptedException {
@@ -131,9 +132,5 @@ public final class ForeignCommands {
                 .filter(key -> key != null)
                 .toList();
         return keys.isEmpty() ? null : keys;
-    }
-
-    private static byte[] ascii(String text) {
-        return text.getBytes(StandardCharsets.US_ASCII);
     }
 }

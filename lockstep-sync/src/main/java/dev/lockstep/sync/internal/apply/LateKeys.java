@@ -1,5 +1,7 @@
 package dev.lockstep.sync.internal.apply;
 
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
 import dev.lockstep.sync.internal.command.EffectDecision;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.Selection;
@@ -18,8 +20,6 @@ import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.Divergence;
 import dev.lockstep.sync.internal.trouble.Setback;
 import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
@@ -28,6 +28,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -47,11 +48,10 @@ public final class LateKeys {
     /** Beyond that, true times are put in place by a walk over all keys. */
     private static final int MOST_GRACED = 100_000;
 
-    private static final byte[] PEXPIREAT = "PEXPIREAT".getBytes(StandardCharsets.US_ASCII);
+    private static final byte[] PEXPIREAT = ascii("PEXPIREAT");
 
     private final Outlets outlets;
     private final Doubts doubts;
-    private final Duration patience;
     private final Selection selection;
     private final KeyHashes known;
     private final KeyHashes missing;
@@ -63,7 +63,6 @@ public final class LateKeys {
     public LateKeys(Outlets outlets, Doubts doubts, CopyContext context, boolean onlyTheseHaveGrace) {
         this.outlets = outlets;
         this.doubts = doubts;
-        this.patience = context.patience();
         this.selection = context.selection();
         this.known = context.noneMet();
         this.missing = context.noneMet();
@@ -112,7 +111,7 @@ public final class LateKeys {
                         int slot = outlets.isSharded() ? words.slot(place) : 0;
                         asked.put(
                                 DatabaseKey.of(key.database(), words.bytes(place)),
-                                outlets.of(slot).replies(patience));
+                                outlets.of(slot).replies());
                     }
                 }
             }
@@ -136,26 +135,18 @@ public final class LateKeys {
             note(each.getKey(), time != -2);
         }
         int[] next = {0};
-        List<CompletableFuture<Reply>> set = call(
-                there,
-                key -> Words.of(
-                        PEXPIREAT,
-                        key.bytes(),
-                        Long.toString(later.get(next[0]++)).getBytes(StandardCharsets.US_ASCII)));
+        List<CompletableFuture<Reply>> set =
+                call(there, key -> Words.of(PEXPIREAT, key.bytes(), ascii(Long.toString(later.get(next[0]++)))));
         at = 0;
         for (Map.Entry<DatabaseKey, Replies> each : there.entrySet()) {
             grace(each.getKey());
-            if (count(each.getValue().await(set.get(at++), Words.of(PEXPIREAT))) == 0) {
+            if (Replies.number(each.getValue().await(set.get(at++), Words.of(PEXPIREAT)), -2) == 0) {
                 note(each.getKey(), false); // it has gone in between
             }
         }
     }
 
-    private interface Question {
-        Words about(DatabaseKey key);
-    }
-
-    private List<CompletableFuture<Reply>> call(Map<DatabaseKey, Replies> keys, Question question) {
+    private List<CompletableFuture<Reply>> call(Map<DatabaseKey, Replies> keys, Function<DatabaseKey, Words> question) {
         List<CompletableFuture<Reply>> replies = new ArrayList<>();
         int database = 0;
         Replies last = null;
@@ -165,16 +156,12 @@ public final class LateKeys {
                 database = each.getKey().database();
                 last.send(Words.of("SELECT", Integer.toString(database)));
             }
-            replies.add(last.send(question.about(each.getKey())));
+            replies.add(last.send(question.apply(each.getKey())));
         }
         if (database != 0 && last != null) {
             last.send(Words.of("SELECT", "0")); // there are several databases on a single node only
         }
         return replies;
-    }
-
-    private static long count(Reply reply) {
-        return reply instanceof Reply.Count number ? number.value() : -2;
     }
 
     private void note(DatabaseKey key, boolean there) {

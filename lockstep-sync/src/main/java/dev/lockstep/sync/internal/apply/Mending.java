@@ -1,8 +1,9 @@
 package dev.lockstep.sync.internal.apply;
 
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
 import dev.lockstep.sync.internal.command.Words;
 import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.key.Slots;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.Outlets;
 import dev.lockstep.sync.internal.rdb.DumpPayload;
@@ -12,8 +13,8 @@ import dev.lockstep.sync.internal.source.SourceReader;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.trouble.Obstacle;
 import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.topology.internal.KeySlot;
 import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
@@ -99,7 +100,7 @@ public final class Mending {
         List<DatabaseKey> some = new ArrayList<>();
         List<DatabaseKey> gone = new ArrayList<>();
         for (DatabaseKey key : doubts.first(TOGETHER)) {
-            int slot = Slots.of(key.bytes());
+            int slot = KeySlot.of(key.bytes());
             if (shard.has(slot)) {
                 if (isRight(key)) {
                     gone.add(key);
@@ -202,7 +203,7 @@ public final class Mending {
     }
 
     private Replies nodeOf(DatabaseKey key) throws Setback, InterruptedException {
-        return outlets.of(outlets.isSharded() ? Slots.of(key.bytes()) : 0).replies(context.patience());
+        return outlets.of(outlets.isSharded() ? KeySlot.of(key.bytes()) : 0).replies();
     }
 
     private Words replacing(SourceReader.Value value) {
@@ -218,9 +219,5 @@ public final class Mending {
         } catch (Obstacle e) {
             throw new Obstacle("The " + value.key() + " cannot be copied: " + e.getMessage(), e);
         }
-    }
-
-    private static byte[] ascii(String text) {
-        return text.getBytes(StandardCharsets.US_ASCII);
     }
 }

@@ -1,5 +1,7 @@
 package dev.lockstep.sync.internal.apply;
 
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
 import dev.lockstep.sync.internal.command.Resp;
 import dev.lockstep.sync.internal.outlet.Outlet;
 import dev.lockstep.sync.internal.rdb.CutValue;
@@ -9,7 +11,6 @@ import dev.lockstep.sync.internal.rdb.RestoreStamp;
 import dev.lockstep.sync.internal.trouble.Setback;
 import io.netty.buffer.ByteBuf;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
 import org.jspecify.annotations.Nullable;
 
@@ -41,10 +42,6 @@ final class NodeWriter {
 
     NodeWriter(Outlet outlet) {
         this.outlet = outlet;
-    }
-
-    private static byte[] ascii(String text) {
-        return text.getBytes(StandardCharsets.US_ASCII);
     }
 
     Outlet outlet() {

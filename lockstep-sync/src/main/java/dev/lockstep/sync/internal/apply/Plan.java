@@ -1,12 +1,8 @@
 package dev.lockstep.sync.internal.apply;
 
 import dev.lockstep.sync.internal.command.Effect;
-import dev.lockstep.sync.internal.command.Words;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
-import org.jspecify.annotations.Nullable;
 
 /**
  * The steps in which one unit is carried out on a target; each finds what those before it have left. Immutable.
@@ -22,35 +18,7 @@ record Plan(List<Step> steps) {
         record Local(Map<Integer, List<TargetCommand>> bySlot) implements Step {}
 
         /** Something that concerns several slots, or all. */
-        record Crossing(Effect effect, int database) implements Step {
-
-            /** The slots that it concerns; null if these may be all. */
-            @Nullable
-            Set<Integer> slots() {
-                if (effect instanceof Effect.Relocation relocation) {
-                    return Set.of(relocation.from().slot(), relocation.to().slot());
-                } else if (effect instanceof Effect.Transfer transfer) {
-                    return Set.of(transfer.fromSlot(), transfer.toSlot());
-                } else if (effect instanceof Effect.Computation computation) {
-                    Set<Integer> slots = new HashSet<>(Set.of(computation.slot()));
-                    computation
-                            .strangers()
-                            .forEach(place -> slots.add(computation.words().slot(place)));
-                    return slots;
-                }
-                return null;
-            }
-
-            /** Its command, if that has keys. */
-            @Nullable
-            Words words() {
-                return effect instanceof Effect.Relocation relocation
-                        ? relocation.from().words()
-                        : effect instanceof Effect.Transfer transfer
-                                ? transfer.words()
-                                : effect instanceof Effect.Computation computation ? computation.words() : null;
-            }
-        }
+        record Crossing(Effect.Across effect, int database) implements Step {}
     }
 
     Plan {

@@ -12,11 +12,7 @@ import dev.lockstep.sync.internal.command.Unit;
 import dev.lockstep.sync.internal.command.Words;
 import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.outlet.Checkpoint;
 import dev.lockstep.sync.internal.outlet.ExpiryGrace;
-import dev.lockstep.sync.internal.outlet.Ownership;
-import dev.lockstep.sync.internal.outlet.Replicated;
-import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.rdb.DumpPayload;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.spool.ArrivalTimes;
@@ -33,10 +29,6 @@ import java.util.function.LongSupplier;
 
 /** Decides how units are carried out on one target. Confined to one thread. */
 public final class Planner {
-
-    /** Keys that the copy itself has in database 0, and that have to stay there. */
-    private static final List<String> OWN_KEYS = List.of(
-            Checkpoint.key(0), TargetStore.RECORDS, Ownership.KEY, Ownership.EPOCHS, Replicated.key(0), DoubtStore.KEY);
 
     /** What expires here is a field of a hash. A payload of RESTORE has such times without grace too. */
     private static final Set<ReplicatedCommand> OF_FIELDS =
@@ -95,54 +87,7 @@ public final class Planner {
             arrived = arrivals.of(unit.to());
         }
         long sentAt = arrived.at().isPresent() ? arrived.at().getAsLong() : wallClock.getAsLong();
-        List<Plan.Step> steps = new ArrayList<>();
-        Map<Integer, List<TargetCommand>> local = new LinkedHashMap<>();
-        for (int i = 0; i < unit.count(); i++) {
-            int database = unit.database(i);
-            SelectionDecision.Left left = SelectionDecision.of(unit.command(i), database, selection);
-            Words words = left.words();
-            Effect effect = left.refusal() != null
-                    ? new Effect.Refused(left.refusal())
-                    : words == null ? new Effect.Nothing() : EffectDecision.of(words, database, target, sentAt);
-            if (effect instanceof Effect.OneSlot one && left.mayFindIt()) {
-                add(local, one.command(), database, ExpectedReply.ANY);
-            } else if (effect instanceof Effect.OneSlot one) {
-                add(local, one.command(), database);
-            } else if (effect instanceof Effect.Import one) {
-                add(local, one.command(), database);
-            } else if (effect instanceof Effect.ToDatabase one) {
-                add(local, one.command(), database);
-            } else if (effect instanceof Effect.Split split) {
-                for (SlotCommand command : split.commands()) {
-                    add(local, command, database);
-                }
-            } else if (effect instanceof Effect.SwapDatabases swap) {
-                swap(local.computeIfAbsent(0, slot -> new ArrayList<>()), swap);
-            } else if (effect instanceof Effect.Unsaid unsaid) {
-                if (!others.take(database, unsaid.words())) {
-                    throw stop(unit, unsaid.reason());
-                }
-            } else if (effect instanceof Effect.Refused refused) {
-                throw stop(unit, refused.reason());
-            } else if (effect instanceof Effect.SlotNews) {
-                throw new SourceMoved("the source moves whole slots at once (offset " + unit.to() + ")");
-            } else if (!(effect instanceof Effect.Nothing || effect instanceof Effect.Message)) {
-                if (!local.isEmpty()) {
-                    steps.add(new Plan.Step.Local(local));
-                    local = new LinkedHashMap<>();
-                }
-                steps.add(new Plan.Step.Crossing(
-                        effect instanceof Effect.Functions functions ? restored(functions) : effect, database));
-            }
-        }
-        if (!local.isEmpty()) {
-            steps.add(new Plan.Step.Local(local));
-        }
-        return new Plan(steps);
-    }
-
-    private static Obstacle stop(Unit before, String reason) {
-        return new Obstacle("The copy stops before offset " + before.to() + " of the source's stream: " + reason);
+        return new Steps(unit, others).plan(sentAt);
     }
 
     /** Whether nobody knows when the unit was sent that was planned last: it had waited before it arrived. */
@@ -150,37 +95,178 @@ public final class Planner {
         return arrived.at().isEmpty();
     }
 
-    private void add(Map<Integer, List<TargetCommand>> local, SlotCommand command, int database) {
-        add(local, command, database, command.reply());
+    /** Gathers the steps of one unit, effect by effect. */
+    private final class Steps implements Effect.Visitor {
+
+        private final Unit unit;
+        private final Others others;
+        private final List<Plan.Step> steps = new ArrayList<>();
+        private Map<Integer, List<TargetCommand>> local = new LinkedHashMap<>();
+
+        // Of the command that is being visited.
+        private int database;
+        private boolean mayFindIt;
+
+        Steps(Unit unit, Others others) {
+            this.unit = unit;
+            this.others = others;
+        }
+
+        Plan plan(long sentAt) throws Setback, InterruptedException {
+            for (int i = 0; i < unit.count(); i++) {
+                database = unit.database(i);
+                SelectionDecision.Left left = SelectionDecision.of(unit.command(i), database, selection);
+                if (left.refusal() != null) {
+                    throw stop(left.refusal());
+                }
+                if (left.words() != null) {
+                    mayFindIt = left.mayFindIt();
+                    EffectDecision.of(left.words(), database, target, sentAt).accept(this);
+                }
+            }
+            endLocal();
+            return new Plan(steps);
+        }
+
+        @Override
+        public void visit(Effect.OneSlot one) {
+            add(one.command(), mayFindIt ? ExpectedReply.ANY : one.command().reply());
+        }
+
+        @Override
+        public void visit(Effect.Import one) {
+            add(one.command(), one.command().reply());
+        }
+
+        @Override
+        public void visit(Effect.ToDatabase one) {
+            add(one.command(), one.command().reply());
+        }
+
+        @Override
+        public void visit(Effect.Split split) {
+            split.commands().forEach(command -> add(command, command.reply()));
+        }
+
+        @Override
+        public void visit(Effect.SwapDatabases swap) {
+            swap(local.computeIfAbsent(0, slot -> new ArrayList<>()), swap);
+        }
+
+        @Override
+        public void visit(Effect.Relocation relocation) {
+            cross(relocation);
+        }
+
+        @Override
+        public void visit(Effect.Transfer transfer) {
+            cross(transfer);
+        }
+
+        @Override
+        public void visit(Effect.Computation computation) {
+            cross(computation);
+        }
+
+        @Override
+        public void visit(Effect.Flush flush) {
+            cross(flush);
+        }
+
+        @Override
+        public void visit(Effect.FlushSlots flush) {
+            cross(flush);
+        }
+
+        @Override
+        public void visit(Effect.Functions functions) {
+            cross(restored(functions));
+        }
+
+        @Override
+        public void visit(Effect.Message message) {}
+
+        @Override
+        public void visit(Effect.Nothing nothing) {}
+
+        @Override
+        public void visit(Effect.Select select) {
+            throw misplaced(select);
+        }
+
+        @Override
+        public void visit(Effect.Begin begin) {
+            throw misplaced(begin);
+        }
+
+        @Override
+        public void visit(Effect.End end) {
+            throw misplaced(end);
+        }
+
+        @Override
+        public void visit(Effect.SlotNews news) {
+            throw new SourceMoved("the source moves whole slots at once (offset " + unit.to() + ")");
+        }
+
+        @Override
+        public void visit(Effect.Unsaid unknown) throws Setback, InterruptedException {
+            if (!others.take(database, unknown.words())) {
+                throw stop(unknown.reason());
+            }
+        }
+
+        @Override
+        public void visit(Effect.Refused refused) {
+            throw stop(refused.reason());
+        }
+
+        private void cross(Effect.Across effect) {
+            endLocal();
+            steps.add(new Plan.Step.Crossing(effect, database));
+        }
+
+        private void endLocal() {
+            if (!local.isEmpty()) {
+                steps.add(new Plan.Step.Local(local));
+                local = new LinkedHashMap<>();
+            }
+        }
+
+        private Obstacle stop(String reason) {
+            return new Obstacle("The copy stops before offset " + unit.to() + " of the source's stream: " + reason);
+        }
+
+        private void add(SlotCommand command, ExpectedReply expected) {
+            if (target.sharded() && database != 0) {
+                throw new Obstacle("The source writes to database " + database
+                        + ", and a Redis Cluster has database 0 only; copy to a target that is no cluster");
+            }
+            if (database >= target.databases()) {
+                throw new Obstacle("The source writes to database " + database + ", and the target has "
+                        + target.databases() + ". Set databases in its configuration to more");
+            }
+            if (database == 0 && isOwn(command)) {
+                return;
+            }
+            SlotCommand written = command.command() == ReplicatedCommand.RESTORE ? restored(command) : command;
+            written =
+                    graceful && !OF_FIELDS.contains(command.command()) ? written.withGrace(ExpiryGrace.GRACE) : written;
+            local.computeIfAbsent(command.slot(), slot -> new ArrayList<>())
+                    .add(new TargetCommand(database, written.words(), expected));
+        }
     }
 
-    private void add(
-            Map<Integer, List<TargetCommand>> local, SlotCommand command, int database, ExpectedReply expected) {
-        if (target.sharded() && database != 0) {
-            throw new Obstacle("The source writes to database " + database
-                    + ", and a Redis Cluster has database 0 only; copy to a target that is no cluster");
-        }
-        if (database >= target.databases()) {
-            throw new Obstacle("The source writes to database " + database + ", and the target has "
-                    + target.databases() + ". Set databases in its configuration to more");
-        }
-        if (database == 0 && isOwn(command)) {
-            return;
-        }
-        SlotCommand written = command.command() == ReplicatedCommand.RESTORE ? restored(command) : command;
-        written = graceful && !OF_FIELDS.contains(command.command()) ? written.withGrace(ExpiryGrace.GRACE) : written;
-        local.computeIfAbsent(command.slot(), slot -> new ArrayList<>())
-                .add(new TargetCommand(database, written.words(), expected));
+    /** {@code CommandStream} consumes SELECT, MULTI and EXEC, so no unit has them. */
+    private static IllegalStateException misplaced(Effect effect) {
+        return new IllegalStateException("Sync cannot apply " + effect);
     }
 
     /** With its payload in a form that the target takes. */
     private SlotCommand restored(SlotCommand command) {
         byte[] payload = command.words().bytes(3);
-        byte[] form = form(
-                payload,
-                "the key '"
-                        + KeyText.brief(
-                                command.words().bytes(1), 0, command.words().bytes(1).length) + "'");
+        byte[] key = command.words().bytes(1);
+        byte[] form = form(payload, "the key '" + KeyText.brief(key, 0, key.length) + "'");
         return form == payload
                 ? command
                 : new SlotCommand(command.command(), command.words().with(3, form), command.slot());
@@ -217,7 +303,8 @@ public final class Planner {
         into.add(new TargetCommand(0, swap.words(), ExpectedReply.ANY));
         if (swap.one() != swap.other() && (swap.one() == 0 || swap.other() == 0)) {
             int away = Math.max(swap.one(), swap.other());
-            OWN_KEYS.forEach(key -> into.add(new TargetCommand(away, Words.of("MOVE", key, "0"), ExpectedReply.ANY)));
+            OwnKeys.UNSHARDED.forEach(
+                    key -> into.add(new TargetCommand(away, Words.of("MOVE", key, "0"), ExpectedReply.ANY)));
         }
     }
 }

@@ -1,10 +1,12 @@
 package dev.lockstep.sync.internal.apply;
 
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
 import dev.lockstep.sync.internal.command.Resp;
+import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.outlet.Checkpoint;
 import dev.lockstep.sync.internal.server.Reply;
 import io.netty.buffer.ByteBuf;
-import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -29,7 +31,7 @@ final class SentTransaction implements Consumer<Reply> {
         void committed(SentTransaction transaction);
 
         /** A command has had another effect than at the source; told before the end. */
-        void differed(TargetCommand command, String why);
+        void differed(TargetCommand command, TargetCommand.Mismatch mismatch);
 
         /** Nothing of it was executed. */
         void refused(SentTransaction transaction, Reply.Failure why);
@@ -58,10 +60,6 @@ final class SentTransaction implements Consumer<Reply> {
         this.replies = count + (database == 0 ? 0 : 1);
     }
 
-    private static byte[] ascii(String text) {
-        return text.getBytes(StandardCharsets.US_ASCII);
-    }
-
     ApplyQueue.Transaction transaction() {
         return transaction;
     }
@@ -87,7 +85,7 @@ final class SentTransaction implements Consumer<Reply> {
         }
         Resp.header(out, '*', 4);
         Resp.bulk(out, HSET);
-        Resp.bulk(out, ascii(Checkpoint.key(transaction.slot())));
+        Resp.bulk(out, ascii(OwnKeys.checkpoints(transaction.slot())));
         Resp.bulk(out, field);
         Resp.bulk(out, ascii(new Checkpoint(copyId, transaction.end()).toString()));
         word(out, EXEC);
@@ -135,9 +133,9 @@ final class SentTransaction implements Consumer<Reply> {
                 database = command.database();
                 trouble = results.get(at++) instanceof Reply.Failure why ? why.text() : trouble;
             }
-            String why = command.objection(results.get(at++));
-            if (why != null) {
-                outcome.differed(command, why);
+            TargetCommand.Mismatch mismatch = command.mismatch(results.get(at++));
+            if (mismatch != null) {
+                outcome.differed(command, mismatch);
             }
         }
         for (; at < results.size(); at++) {

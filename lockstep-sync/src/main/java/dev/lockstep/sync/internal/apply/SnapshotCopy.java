@@ -1,7 +1,6 @@
 package dev.lockstep.sync.internal.apply;
 
 import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.key.Slots;
 import dev.lockstep.sync.internal.outlet.ExpiryGrace;
 import dev.lockstep.sync.internal.outlet.Libraries;
 import dev.lockstep.sync.internal.outlet.Outlet;
@@ -15,6 +14,7 @@ import dev.lockstep.sync.internal.rdb.SnapshotBytes;
 import dev.lockstep.sync.internal.rdb.SnapshotFacts;
 import dev.lockstep.sync.internal.trouble.Obstacle;
 import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.topology.internal.KeySlot;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -148,7 +148,7 @@ public final class SnapshotCopy {
             throw new Obstacle("The key '" + SnapshotKeys.shown(key) + "' is in database " + splitter.db()
                     + ", and the target has " + databases + ". Set databases in its configuration to more");
         }
-        int slot = route.isSharded() ? Slots.of(key.data(), key.from(), key.length()) : 0;
+        int slot = route.isSharded() ? KeySlot.of(key.data(), key.from(), key.length()) : 0;
         long expireAt = splitter.expireAt();
         writer(route.of(slot))
                 .key(splitter.db(), slot, key, splitter.value(), stamp, expireAt < 0 ? -1 : graced(key, expireAt));

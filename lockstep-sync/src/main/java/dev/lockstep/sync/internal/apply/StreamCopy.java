@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.apply;
 
 import dev.lockstep.sync.internal.command.CommandStream;
+import dev.lockstep.sync.internal.command.Effect;
 import dev.lockstep.sync.internal.command.ExpectedReply;
 import dev.lockstep.sync.internal.command.PlainForm;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
@@ -8,7 +9,6 @@ import dev.lockstep.sync.internal.command.Unit;
 import dev.lockstep.sync.internal.command.Words;
 import dev.lockstep.sync.internal.custody.Gate;
 import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.outlet.Outlets;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.trouble.Divergence;
 import dev.lockstep.sync.internal.trouble.KeyDiffers;
@@ -19,7 +19,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -43,39 +42,13 @@ public final class StreamCopy {
         void read(List<Unit> units) throws Setback, InterruptedException;
     }
 
-    /**
-     * Where to, and as what.
-     *
-     * @param record from where on
-     * @param doubts told at once, on an event loop, that a command had another effect than at the source
-     * @param kept where they are remembered
-     * @param diverged told at once, on an event loop, that a transaction went wrong so that nobody knows what it did
-     * @param watched who looks at what is read
-     */
-    public record Way(
-            Outlets outlets,
-            ShardRecord record,
-            Doubts doubts,
-            DoubtStore kept,
-            Consumer<String> diverged,
-            Watched watched) {}
-
-    /**
-     * Who looks at what is read.
-     *
-     * @param ahead told what has been read
-     * @param gate where units of other lanes' slots wait; null if the source has no slots
-     * @param foreign knows commands that are not known here
-     */
-    public record Watched(Ahead ahead, @Nullable Gate gate, ForeignCommands foreign) {}
-
     private final UnitsAhead ahead;
     private final Planner planner;
     private final CrossSlots crossSlots;
     private final ApplyQueue queue;
     private final TransactionSender sender;
     private final Doubts doubts;
-    private final DoubtStore kept;
+
     private final Ahead watcher;
     private final @Nullable Gate gate;
     private final ForeignCommands foreign;
@@ -86,19 +59,31 @@ public final class StreamCopy {
     /** The end of the last unit that was taken. */
     private long taken;
 
-    public StreamCopy(CommandStream stream, Planner planner, CrossSlots crossSlots, ApplyQueue queue, Way way) {
+    /**
+     * @param record where in the stream to begin
+     * @param gate holds back units of other lanes' slots; null if the source has no slots
+     */
+    public StreamCopy(
+            CommandStream stream,
+            ShardRecord record,
+            Planner planner,
+            CrossSlots crossSlots,
+            TransactionSender sender,
+            Doubts doubts,
+            Ahead watcher,
+            @Nullable Gate gate,
+            ForeignCommands foreign) {
         this.planner = planner;
         this.crossSlots = crossSlots;
-        this.queue = queue;
-        this.sender = new TransactionSender(queue, way);
-        this.doubts = way.doubts();
-        this.kept = way.kept();
-        this.watcher = way.watched().ahead();
-        this.gate = way.watched().gate();
-        this.foreign = way.watched().foreign();
+        this.sender = sender;
+        this.queue = sender.queue();
+        this.doubts = doubts;
+        this.watcher = watcher;
+        this.gate = gate;
+        this.foreign = foreign;
         this.ahead = new UnitsAhead(stream, foreign);
-        this.taken = way.record().offset();
-        databases.put(taken, way.record().database());
+        this.taken = record.offset();
+        databases.put(taken, record.database());
     }
 
     /** The end of the last unit that has been read, and is applied or waits for that. */
@@ -119,11 +104,6 @@ public final class StreamCopy {
     /** The offset up to which the target holds everything. */
     public long frontier() {
         return queue.frontier();
-    }
-
-    /** Whether nothing waits to be applied. */
-    boolean isIdle() {
-        return queue.isEmpty();
     }
 
     /** How many units have been read. */
@@ -147,11 +127,11 @@ public final class StreamCopy {
     private void takeAll(List<Unit> units) throws Setback, InterruptedException {
         if (!units.isEmpty()) {
             watcher.read(units);
-            kept.keep(doubts);
+            sender.storeDoubts();
             for (Unit unit : units) {
                 take(unit);
             }
-            kept.keep(doubts);
+            sender.storeDoubts();
         }
     }
 
@@ -232,7 +212,6 @@ public final class StreamCopy {
                 noteReplayed(++steps.offset, local.bySlot());
                 queue.addStep(steps.offset, local.bySlot());
             } else if (step instanceof Plan.Step.Crossing crossing) {
-                sender.drain(crossing.slots());
                 cross(crossing, steps);
             }
         }
@@ -240,7 +219,9 @@ public final class StreamCopy {
     }
 
     private void cross(Plan.Step.Crossing crossing, Steps steps) throws Setback, InterruptedException {
-        Words words = crossing.words();
+        Effect.Keyed keyed = crossing.effect().keyed();
+        sender.drain(keyed == null ? null : keyed.slots());
+        Words words = keyed == null ? null : keyed.words();
         if (words != null && doubts.follow(crossing.database(), words)) {
             return;
         }
@@ -250,8 +231,9 @@ public final class StreamCopy {
             if (words == null) {
                 throw new Divergence(String.valueOf(e.getMessage()));
             }
-            doubts.told(
-                    new TargetCommand(crossing.database(), words, ExpectedReply.ANY), String.valueOf(e.getMessage()));
+            doubts.report(
+                    new TargetCommand(crossing.database(), words, ExpectedReply.ANY),
+                    new TargetCommand.Mismatch(String.valueOf(e.getMessage())));
             doubts.take();
         }
     }

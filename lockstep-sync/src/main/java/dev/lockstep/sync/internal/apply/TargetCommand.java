@@ -14,8 +14,17 @@ import org.jspecify.annotations.Nullable;
  */
 record TargetCommand(int database, Words words, ExpectedReply expected) {
 
-    /** What is wrong if a field of a hash is not there: it may not have been there at the source either. */
-    static final String NO_SUCH_FIELD = "it has no such field";
+    /**
+     * A reply that shows that the target differs.
+     *
+     * @param why for people
+     * @param lacksField whether a field of a hash is missing, which the source may have lacked too
+     */
+    record Mismatch(String why, boolean lacksField) {
+        Mismatch(String why) {
+            this(why, false);
+        }
+    }
 
     int bytes() {
         return words.bytes();
@@ -23,15 +32,15 @@ record TargetCommand(int database, Words words, ExpectedReply expected) {
 
     /** What is wrong with a reply to it, for people; null if nothing is. */
     @Nullable
-    String objection(Reply reply) {
+    Mismatch mismatch(Reply reply) {
         if (reply instanceof Reply.Failure failure) {
-            return failure.text();
+            return new Mismatch(failure.text());
         }
         if (reply instanceof Reply.Count number) {
-            return expected.allows(number.value()) ? null : "it changed nothing";
+            return expected.allows(number.value()) ? null : new Mismatch("it changed nothing");
         }
         if (reply instanceof Reply.Nil) {
-            return expected.allowsNull() ? null : "it found nothing";
+            return expected.allowsNull() ? null : new Mismatch("it found nothing");
         }
         if (reply instanceof Reply.Many many) {
             List<Reply> elements = many.elements();
@@ -42,7 +51,7 @@ record TargetCommand(int database, Words words, ExpectedReply expected) {
                 return null;
             }
             boolean lacksField = elements.contains(new Reply.Count(-2));
-            return lacksField ? NO_SUCH_FIELD : "it changed nothing";
+            return new Mismatch(lacksField ? "it has no such field" : "it changed nothing", lacksField);
         }
         return null;
     }

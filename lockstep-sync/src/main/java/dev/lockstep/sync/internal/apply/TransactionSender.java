@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.apply;
 
 import dev.lockstep.sync.internal.outlet.Outlet;
 import dev.lockstep.sync.internal.outlet.Outlets;
+import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.server.PassingErrors;
 import dev.lockstep.sync.internal.server.Reply;
@@ -20,7 +21,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /** Sends what waits in the queue to the nodes of the target, and settles what they answer. Confined to one thread. */
-final class TransactionSender {
+public final class TransactionSender {
     /* Each node is given what has gathered for its slots in one go, and given more when all of that has been answered: so the
      * slower it is, the more goes together. */
 
@@ -44,14 +45,25 @@ final class TransactionSender {
     private final Map<Outlet, Integer> underWay = new HashMap<>();
     private final Set<Outlet> busy = new HashSet<>();
 
-    TransactionSender(ApplyQueue queue, StreamCopy.Way way) {
+    /** @param diverged called at once, on an event loop, if a transaction failed and its effect is unknown */
+    public TransactionSender(
+            ApplyQueue queue,
+            Outlets outlets,
+            ShardRecord record,
+            Doubts doubts,
+            DoubtStore kept,
+            Consumer<String> diverged) {
         this.queue = queue;
-        this.outlets = way.outlets();
-        this.doubts = way.doubts();
-        this.kept = way.kept();
-        this.diverged = way.diverged();
-        this.field = TargetStore.fieldBytes(way.record().lane());
-        this.copyId = way.record().copyId();
+        this.outlets = outlets;
+        this.doubts = doubts;
+        this.kept = kept;
+        this.diverged = diverged;
+        this.field = TargetStore.fieldBytes(record.lane());
+        this.copyId = record.copyId();
+    }
+
+    ApplyQueue queue() {
+        return queue;
     }
 
     /** Sends what may be sent; waits a little for answers if some are due. */
@@ -79,6 +91,10 @@ final class TransactionSender {
         for (; ending != null; ending = endings.poll()) {
             settle(ending);
         }
+        storeDoubts();
+    }
+
+    void storeDoubts() throws Setback, InterruptedException {
         kept.keep(doubts);
     }
 
@@ -105,7 +121,7 @@ final class TransactionSender {
                 .sum());
         ByteBuf out = outlet.link().buffer(BATCH_BYTES);
         List<SentTransaction> sent = transactions.stream()
-                .map(transaction -> new SentTransaction(transaction, new Told()))
+                .map(transaction -> new SentTransaction(transaction, new Outcomes()))
                 .toList();
         int replies = 0;
         for (SentTransaction each : sent) {
@@ -125,15 +141,15 @@ final class TransactionSender {
         });
     }
 
-    private final class Told implements SentTransaction.Outcome {
+    private final class Outcomes implements SentTransaction.Outcome {
         @Override
         public void committed(SentTransaction transaction) {
             endings.add(new Ending(transaction, null, null));
         }
 
         @Override
-        public void differed(TargetCommand command, String why) {
-            doubts.told(command, why);
+        public void differed(TargetCommand command, TargetCommand.Mismatch mismatch) {
+            doubts.report(command, mismatch);
         }
 
         @Override

@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.command;
 
-import java.nio.charset.StandardCharsets;
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
 import java.util.OptionalLong;
 
 /** The time to expire at that a command in its {@link PlainForm} sets, in milliseconds since 1970. */
@@ -24,9 +25,7 @@ final class CommandExpiry {
             return plain;
         }
         long at = plain.number(place);
-        return at > Long.MAX_VALUE - millis
-                ? plain
-                : plain.with(place, Long.toString(at + millis).getBytes(StandardCharsets.US_ASCII));
+        return at > Long.MAX_VALUE - millis ? plain : plain.with(place, ascii(Long.toString(at + millis)));
     }
 
     private static int place(ReplicatedCommand command, Words plain) {

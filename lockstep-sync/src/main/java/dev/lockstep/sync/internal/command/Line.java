@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.command;
 
-import java.nio.charset.StandardCharsets;
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
 import java.util.ArrayList;
 import java.util.List;
 
@@ -13,7 +14,7 @@ final class Line {
     }
 
     Line add(String word) {
-        words.add(word.getBytes(StandardCharsets.US_ASCII));
+        words.add(ascii(word));
         return this;
     }
 

@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.command;
 
-import java.nio.charset.StandardCharsets;
+import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 /**
  * The form of a replicated command in which it does on an equal copy what it did at the source, whatever the clock says
@@ -104,7 +104,7 @@ public final class PlainForm {
     }
 
     private static Words rename(String name, Words words) {
-        return words.with(0, name.getBytes(StandardCharsets.US_ASCII));
+        return words.with(0, ascii(name));
     }
 
     private static Words set(Words words, long now) {

@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.command;
 
-import java.nio.charset.StandardCharsets;
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
 import java.util.ArrayList;
 import java.util.List;
 
@@ -20,7 +21,7 @@ final class Portion {
         List<byte[]> part = new ArrayList<>();
         part.add(words.bytes(0));
         if (command == ReplicatedCommand.MSETEX) {
-            part.add(Integer.toString(chosen.size()).getBytes(StandardCharsets.US_ASCII));
+            part.add(ascii(Integer.toString(chosen.size())));
         }
         for (int key : chosen) {
             for (int i = 0; i < wordsPerKey; i++) {

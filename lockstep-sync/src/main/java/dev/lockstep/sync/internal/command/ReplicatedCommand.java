@@ -16,9 +16,6 @@ import static dev.lockstep.sync.internal.command.KeyPlaces.NONE;
 import static dev.lockstep.sync.internal.command.KeyPlaces.RADIUS_AND_STORE;
 import static dev.lockstep.sync.internal.command.KeyPlaces.SECOND;
 import static dev.lockstep.sync.internal.command.KeyPlaces.SORT_AND_STORE;
-import static dev.lockstep.sync.internal.command.Repetition.BY_OPTIONS;
-import static dev.lockstep.sync.internal.command.Repetition.HARMFUL;
-import static dev.lockstep.sync.internal.command.Repetition.HARMLESS;
 import static dev.lockstep.sync.internal.command.Span.COMPUTED;
 import static dev.lockstep.sync.internal.command.Span.DUPLICATED;
 import static dev.lockstep.sync.internal.command.Span.INDEPENDENT;
@@ -53,161 +50,161 @@ public enum ReplicatedCommand {
      */
 
     // Strings
-    APPEND(FIRST, ANY, HARMFUL),
-    BITFIELD(FIRST, ANY, BY_OPTIONS),
-    BITOP(ALL_BUT_FIRST, COMPUTED, ANY, BY_OPTIONS),
-    DECR(FIRST, ANY, HARMFUL),
-    DECRBY(FIRST, ANY, HARMFUL),
-    DELEX(FIRST, ANY, HARMLESS),
-    DELIFEQ(FIRST, ANY, HARMLESS),
-    GETDEL(FIRST, ANY, HARMLESS),
-    GETEX(FIRST, POSITIVE, HARMLESS),
-    GETSET(FIRST, SOMETHING, HARMLESS),
-    INCR(FIRST, ANY, HARMFUL),
-    INCRBY(FIRST, ANY, HARMFUL),
+    APPEND(FIRST, ANY),
+    BITFIELD(FIRST, ANY),
+    BITOP(ALL_BUT_FIRST, COMPUTED, ANY),
+    DECR(FIRST, ANY),
+    DECRBY(FIRST, ANY),
+    DELEX(FIRST, ANY),
+    DELIFEQ(FIRST, ANY),
+    GETDEL(FIRST, ANY),
+    GETEX(FIRST, POSITIVE),
+    GETSET(FIRST, SOMETHING),
+    INCR(FIRST, ANY),
+    INCRBY(FIRST, ANY),
     INCRBYFLOAT("SET with KEEPTTL"),
-    MSET(EVERY_OTHER, INDEPENDENT, SOMETHING, HARMLESS),
-    MSETEX(COUNTED_PAIRS, INDEPENDENT, POSITIVE, HARMLESS),
-    MSETNX(EVERY_OTHER, INDEPENDENT, SOMETHING, HARMLESS),
-    PSETEX(FIRST, SOMETHING, HARMLESS),
-    SET(FIRST, SOMETHING, HARMLESS),
-    SETBIT(FIRST, ANY, HARMLESS),
-    SETEX(FIRST, SOMETHING, HARMLESS),
-    SETNX(FIRST, SOMETHING, HARMLESS),
-    SETRANGE(FIRST, ANY, HARMLESS),
+    MSET(EVERY_OTHER, INDEPENDENT, SOMETHING),
+    MSETEX(COUNTED_PAIRS, INDEPENDENT, POSITIVE),
+    MSETNX(EVERY_OTHER, INDEPENDENT, SOMETHING),
+    PSETEX(FIRST, SOMETHING),
+    SET(FIRST, SOMETHING),
+    SETBIT(FIRST, ANY),
+    SETEX(FIRST, SOMETHING),
+    SETNX(FIRST, SOMETHING),
+    SETRANGE(FIRST, ANY),
     // HyperLogLogs; PFCOUNT keeps the count that it took in the value
-    PFADD(FIRST, POSITIVE, HARMLESS),
-    PFCOUNT(ALL, ONE_SLOT, ANY, HARMLESS),
-    PFDEBUG(SECOND, ANY, HARMLESS),
-    PFMERGE(ALL, COMPUTED, ANY, HARMLESS),
+    PFADD(FIRST, POSITIVE),
+    PFCOUNT(ALL, ONE_SLOT, ANY),
+    PFDEBUG(SECOND, ANY),
+    PFMERGE(ALL, COMPUTED, ANY),
     // Keys of any type
-    COPY(FIRST_TWO, DUPLICATED, POSITIVE, HARMLESS),
-    DEL(ALL, INDEPENDENT, ANY, HARMLESS),
-    EXPIRE(FIRST, POSITIVE, HARMLESS),
-    EXPIREAT(FIRST, POSITIVE, HARMLESS),
+    COPY(FIRST_TWO, DUPLICATED, POSITIVE),
+    DEL(ALL, INDEPENDENT, ANY),
+    EXPIRE(FIRST, POSITIVE),
+    EXPIREAT(FIRST, POSITIVE),
     MIGRATE("DEL"),
-    MOVE(FIRST, POSITIVE, HARMFUL),
-    PERSIST(FIRST, POSITIVE, HARMLESS),
-    PEXPIRE(FIRST, POSITIVE, HARMLESS),
-    PEXPIREAT(FIRST, POSITIVE, HARMLESS),
-    RENAME(FIRST_TWO, RELOCATED, ANY, HARMFUL),
-    RENAMENX(FIRST_TWO, RELOCATED, ANY, HARMFUL),
-    RESTORE(FIRST, ANY, HARMLESS),
-    RESTORE_ASKING(FIRST, ANY, HARMLESS),
-    SORT(SORT_AND_STORE, COMPUTED, ANY, BY_OPTIONS),
-    UNLINK(ALL, INDEPENDENT, ANY, HARMLESS),
+    MOVE(FIRST, POSITIVE),
+    PERSIST(FIRST, POSITIVE),
+    PEXPIRE(FIRST, POSITIVE),
+    PEXPIREAT(FIRST, POSITIVE),
+    RENAME(FIRST_TWO, RELOCATED, ANY),
+    RENAMENX(FIRST_TWO, RELOCATED, ANY),
+    RESTORE(FIRST, ANY),
+    RESTORE_ASKING(FIRST, ANY),
+    SORT(SORT_AND_STORE, COMPUTED, ANY),
+    UNLINK(ALL, INDEPENDENT, ANY),
     // Lists
     BLMOVE("LMOVE"),
     BLMPOP("LPOP or RPOP"),
     BLPOP("LPOP"),
     BRPOP("RPOP"),
     BRPOPLPUSH("RPOPLPUSH"),
-    LINSERT(FIRST, POSITIVE, HARMFUL),
-    LMOVE(FIRST_TWO, TRANSFERRED, SOMETHING, HARMFUL),
+    LINSERT(FIRST, POSITIVE),
+    LMOVE(FIRST_TWO, TRANSFERRED, SOMETHING),
     LMPOP("LPOP or RPOP"),
-    LPOP(FIRST, SOMETHING, HARMFUL),
-    LPUSH(FIRST, POSITIVE, HARMFUL),
-    LPUSHX(FIRST, POSITIVE, HARMFUL),
-    LREM(FIRST, POSITIVE, HARMFUL),
-    LSET(FIRST, ANY, HARMLESS),
-    LTRIM(FIRST, ANY, HARMFUL),
-    RPOP(FIRST, SOMETHING, HARMFUL),
-    RPOPLPUSH(FIRST_TWO, TRANSFERRED, SOMETHING, HARMFUL),
-    RPUSH(FIRST, POSITIVE, HARMFUL),
-    RPUSHX(FIRST, POSITIVE, HARMFUL),
+    LPOP(FIRST, SOMETHING),
+    LPUSH(FIRST, POSITIVE),
+    LPUSHX(FIRST, POSITIVE),
+    LREM(FIRST, POSITIVE),
+    LSET(FIRST, ANY),
+    LTRIM(FIRST, ANY),
+    RPOP(FIRST, SOMETHING),
+    RPOPLPUSH(FIRST_TWO, TRANSFERRED, SOMETHING),
+    RPUSH(FIRST, POSITIVE),
+    RPUSHX(FIRST, POSITIVE),
     // Sets
-    SADD(FIRST, POSITIVE, HARMLESS),
-    SDIFFSTORE(ALL, COMPUTED, ANY, HARMLESS),
-    SINTERSTORE(ALL, COMPUTED, ANY, HARMLESS),
-    SMOVE(FIRST_TWO, TRANSFERRED, POSITIVE, HARMLESS),
+    SADD(FIRST, POSITIVE),
+    SDIFFSTORE(ALL, COMPUTED, ANY),
+    SINTERSTORE(ALL, COMPUTED, ANY),
+    SMOVE(FIRST_TWO, TRANSFERRED, POSITIVE),
     SPOP("SREM, or DEL or UNLINK of the key"),
-    SREM(FIRST, POSITIVE, HARMLESS),
-    SUNIONSTORE(ALL, COMPUTED, ANY, HARMLESS),
+    SREM(FIRST, POSITIVE),
+    SUNIONSTORE(ALL, COMPUTED, ANY),
     // Sorted sets, and places
     BZMPOP("ZPOPMIN or ZPOPMAX"),
     BZPOPMAX("ZPOPMAX"),
     BZPOPMIN("ZPOPMIN"),
-    GEOADD(FIRST, ANY, HARMLESS),
-    GEORADIUS(RADIUS_AND_STORE, COMPUTED, ANY, BY_OPTIONS),
-    GEORADIUSBYMEMBER(RADIUS_AND_STORE, COMPUTED, ANY, BY_OPTIONS),
-    GEOSEARCHSTORE(FIRST_TWO, COMPUTED, ANY, BY_OPTIONS),
-    ZADD(FIRST, SOMETHING, BY_OPTIONS),
-    ZDIFFSTORE(DESTINATION_AND_COUNTED, COMPUTED, ANY, BY_OPTIONS),
-    ZINCRBY(FIRST, SOMETHING, HARMFUL),
-    ZINTERSTORE(DESTINATION_AND_COUNTED, COMPUTED, ANY, BY_OPTIONS),
+    GEOADD(FIRST, ANY),
+    GEORADIUS(RADIUS_AND_STORE, COMPUTED, ANY),
+    GEORADIUSBYMEMBER(RADIUS_AND_STORE, COMPUTED, ANY),
+    GEOSEARCHSTORE(FIRST_TWO, COMPUTED, ANY),
+    ZADD(FIRST, SOMETHING),
+    ZDIFFSTORE(DESTINATION_AND_COUNTED, COMPUTED, ANY),
+    ZINCRBY(FIRST, SOMETHING),
+    ZINTERSTORE(DESTINATION_AND_COUNTED, COMPUTED, ANY),
     ZMPOP("ZPOPMIN or ZPOPMAX"),
-    ZPOPMAX(FIRST, SOMETHING, HARMFUL),
-    ZPOPMIN(FIRST, SOMETHING, HARMFUL),
-    ZRANGESTORE(FIRST_TWO, COMPUTED, ANY, BY_OPTIONS),
-    ZREM(FIRST, POSITIVE, HARMLESS),
-    ZREMRANGEBYLEX(FIRST, POSITIVE, HARMLESS),
-    ZREMRANGEBYRANK(FIRST, POSITIVE, HARMFUL),
-    ZREMRANGEBYSCORE(FIRST, POSITIVE, HARMLESS),
-    ZUNIONSTORE(DESTINATION_AND_COUNTED, COMPUTED, ANY, BY_OPTIONS),
+    ZPOPMAX(FIRST, SOMETHING),
+    ZPOPMIN(FIRST, SOMETHING),
+    ZRANGESTORE(FIRST_TWO, COMPUTED, ANY),
+    ZREM(FIRST, POSITIVE),
+    ZREMRANGEBYLEX(FIRST, POSITIVE),
+    ZREMRANGEBYRANK(FIRST, POSITIVE),
+    ZREMRANGEBYSCORE(FIRST, POSITIVE),
+    ZUNIONSTORE(DESTINATION_AND_COUNTED, COMPUTED, ANY),
     // Hashes
-    HDEL(FIRST, ANY, HARMLESS),
-    HEXPIRE(FIRST, ALL_POSITIVE, HARMLESS),
-    HEXPIREAT(FIRST, ALL_POSITIVE, HARMLESS),
-    HGETDEL(FIRST, ANY, HARMLESS),
-    HGETEX(FIRST, SOME_POSITIVE, HARMLESS),
-    HINCRBY(FIRST, ANY, HARMFUL),
+    HDEL(FIRST, ANY),
+    HEXPIRE(FIRST, ALL_POSITIVE),
+    HEXPIREAT(FIRST, ALL_POSITIVE),
+    HGETDEL(FIRST, ANY),
+    HGETEX(FIRST, SOME_POSITIVE),
+    HINCRBY(FIRST, ANY),
     HINCRBYFLOAT("HSET, or HSETEX with KEEPTTL"),
-    HMSET(FIRST, ANY, HARMLESS),
-    HPERSIST(FIRST, SOME_POSITIVE, HARMLESS),
-    HPEXPIRE(FIRST, ALL_POSITIVE, HARMLESS),
-    HPEXPIREAT(FIRST, ALL_POSITIVE, HARMLESS),
-    HSET(FIRST, ANY, HARMLESS),
-    HSETEX(FIRST, POSITIVE, HARMLESS),
-    HSETNX(FIRST, POSITIVE, HARMLESS),
+    HMSET(FIRST, ANY),
+    HPERSIST(FIRST, SOME_POSITIVE),
+    HPEXPIRE(FIRST, ALL_POSITIVE),
+    HPEXPIREAT(FIRST, ALL_POSITIVE),
+    HSET(FIRST, ANY),
+    HSETEX(FIRST, POSITIVE),
+    HSETNX(FIRST, POSITIVE),
     // Streams
-    XACK(FIRST, POSITIVE, HARMLESS),
-    XACKDEL(FIRST, SOME_POSITIVE, HARMLESS),
-    XADD(FIRST, SOMETHING, HARMFUL),
+    XACK(FIRST, POSITIVE),
+    XACKDEL(FIRST, SOME_POSITIVE),
+    XADD(FIRST, SOMETHING),
     XAUTOCLAIM("XCLAIM"),
-    XCLAIM(FIRST, ANY, BY_OPTIONS),
-    XDEL(FIRST, POSITIVE, HARMLESS),
-    XDELEX(FIRST, SOME_POSITIVE, HARMLESS),
-    XGROUP_CREATE(SECOND, ANY, HARMFUL),
-    XGROUP_CREATECONSUMER(SECOND, ANY, HARMLESS),
-    XGROUP_DELCONSUMER(SECOND, ANY, HARMLESS),
-    XGROUP_DESTROY(SECOND, POSITIVE, HARMLESS),
-    XGROUP_SETID(SECOND, ANY, HARMLESS),
+    XCLAIM(FIRST, ANY),
+    XDEL(FIRST, POSITIVE),
+    XDELEX(FIRST, SOME_POSITIVE),
+    XGROUP_CREATE(SECOND, ANY),
+    XGROUP_CREATECONSUMER(SECOND, ANY),
+    XGROUP_DELCONSUMER(SECOND, ANY),
+    XGROUP_DESTROY(SECOND, POSITIVE),
+    XGROUP_SETID(SECOND, ANY),
     XREADGROUP("XCLAIM and XGROUP"),
-    XSETID(FIRST, ANY, HARMLESS),
-    XTRIM(FIRST, POSITIVE, HARMLESS),
+    XSETID(FIRST, ANY),
+    XTRIM(FIRST, POSITIVE),
     // Vector sets
-    VADD(FIRST, ANY, HARMLESS),
-    VREM(FIRST, POSITIVE, HARMLESS),
-    VSETATTR(FIRST, POSITIVE, HARMLESS),
+    VADD(FIRST, ANY),
+    VREM(FIRST, POSITIVE),
+    VSETATTR(FIRST, POSITIVE),
     // Whole databases, or whole slots
-    CLUSTER_FLUSHSLOT(NONE, ANY, HARMLESS),
-    FLUSHALL(NONE, ANY, HARMLESS),
-    FLUSHDB(NONE, ANY, HARMLESS),
-    SFLUSH(NONE, ANY, HARMLESS),
-    SWAPDB(NONE, ANY, HARMFUL),
+    CLUSTER_FLUSHSLOT(NONE, ANY),
+    FLUSHALL(NONE, ANY),
+    FLUSHDB(NONE, ANY),
+    SFLUSH(NONE, ANY),
+    SWAPDB(NONE, ANY),
     // Libraries and scripts
     EVAL("the effects of the script"),
     EVALSHA("the effects of the script"),
     FCALL("the effects of the function"),
-    FUNCTION_DELETE(NONE, ANY, HARMLESS),
-    FUNCTION_FLUSH(NONE, ANY, HARMLESS),
-    FUNCTION_LOAD(NONE, ANY, HARMLESS),
-    FUNCTION_RESTORE(NONE, ANY, HARMLESS),
-    SCRIPT_FLUSH(NONE, ANY, HARMLESS),
-    SCRIPT_LOAD(NONE, ANY, HARMLESS),
+    FUNCTION_DELETE(NONE, ANY),
+    FUNCTION_FLUSH(NONE, ANY),
+    FUNCTION_LOAD(NONE, ANY),
+    FUNCTION_RESTORE(NONE, ANY),
+    SCRIPT_FLUSH(NONE, ANY),
+    SCRIPT_LOAD(NONE, ANY),
     // What is said on the way
     /** Valkey 8 and later tell their replicas that a slot goes to somebody else. What becomes of its keys is told by others. */
-    CLUSTER_SETSLOT(NONE, ANY, HARMLESS),
-    CLUSTER_SYNCSLOTS(NONE, ANY, HARMLESS),
-    EXEC(NONE, ANY, HARMFUL),
-    MULTI(NONE, ANY, HARMFUL),
-    OPINFO(NONE, ANY, HARMLESS), // the bookkeeping of a cloud
-    PING(NONE, ANY, HARMLESS),
-    PUBLISH(NONE, ANY, HARMFUL),
-    REPLCONF(NONE, ANY, HARMLESS),
-    SELECT(NONE, ANY, HARMLESS),
-    SPUBLISH(NONE, ANY, HARMFUL),
-    TRIMSLOTS(NONE, ANY, HARMLESS);
+    CLUSTER_SETSLOT(NONE, ANY),
+    CLUSTER_SYNCSLOTS(NONE, ANY),
+    EXEC(NONE, ANY),
+    MULTI(NONE, ANY),
+    OPINFO(NONE, ANY), // the bookkeeping of a cloud
+    PING(NONE, ANY),
+    PUBLISH(NONE, ANY),
+    REPLCONF(NONE, ANY),
+    SELECT(NONE, ANY),
+    SPUBLISH(NONE, ANY),
+    TRIMSLOTS(NONE, ANY);
 
     /** Commands that are known by their second word. */
     private static final Set<String> CONTAINERS = Set.of("CLUSTER", "FUNCTION", "SCRIPT", "XGROUP");
@@ -224,18 +221,16 @@ public enum ReplicatedCommand {
     private final KeyPlaces keys;
     private final Span span;
     private final ExpectedReply reply;
-    private final Repetition repetition;
     private final @Nullable String sentInstead;
 
-    ReplicatedCommand(KeyPlaces keys, ExpectedReply reply, Repetition repetition) {
-        this(keys, ONE_SLOT, reply, repetition);
+    ReplicatedCommand(KeyPlaces keys, ExpectedReply reply) {
+        this(keys, ONE_SLOT, reply);
     }
 
-    ReplicatedCommand(KeyPlaces keys, Span span, ExpectedReply reply, Repetition repetition) {
+    ReplicatedCommand(KeyPlaces keys, Span span, ExpectedReply reply) {
         this.keys = keys;
         this.span = span;
         this.reply = reply;
-        this.repetition = repetition;
         this.sentInstead = null;
     }
 
@@ -244,7 +239,6 @@ public enum ReplicatedCommand {
         this.keys = NONE;
         this.span = ONE_SLOT;
         this.reply = ANY;
-        this.repetition = HARMFUL;
         this.sentInstead = sentInstead;
     }
 
@@ -287,40 +281,5 @@ public enum ReplicatedCommand {
             case DUPLICATED -> new int[] {places[1]};
             case COMPUTED -> new int[] {keys.destination(places)};
         };
-    }
-
-    /** Whether such a command, in its plain form, carried out twice in a row leaves what it leaves when carried out once. */
-    boolean isRepeatable(Words command) {
-        return switch (repetition) {
-            case HARMLESS -> true;
-            case HARMFUL -> false;
-            case BY_OPTIONS ->
-                switch (this) {
-                    case BITFIELD -> !has(command, "INCRBY");
-                    case ZADD -> !has(command, "INCR");
-                    case XCLAIM -> has(command, "RETRYCOUNT") && has(command, "TIME");
-                    default -> !isMadeOfItself(command); // one key computed from others
-                };
-        };
-    }
-
-    private static boolean has(Words command, String option) {
-        for (int i = 2; i < command.count(); i++) {
-            if (command.is(i, option)) {
-                return true;
-            }
-        }
-        return false;
-    }
-
-    private boolean isMadeOfItself(Words command) {
-        int[] places = keys.of(command);
-        int destination = keys.destination(places);
-        for (int place : places) {
-            if (place != destination && command.view(place).equals(command.view(destination))) {
-                return true;
-            }
-        }
-        return false;
     }
 }

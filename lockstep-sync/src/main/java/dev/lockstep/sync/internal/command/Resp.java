@@ -1,11 +1,16 @@
 package dev.lockstep.sync.internal.command;
 
 import io.netty.buffer.ByteBuf;
+import java.nio.charset.StandardCharsets;
 
 /** The few forms in which requests are written in the protocol of Redis. */
 public final class Resp {
 
     private Resp() {}
+
+    public static byte[] ascii(String text) {
+        return text.getBytes(StandardCharsets.US_ASCII);
+    }
 
     /** A type's sign and a number, such as {@code $5} or {@code *3}, with its line end. */
     public static void header(ByteBuf out, char sign, long number) {
@@ -39,7 +44,7 @@ public final class Resp {
 
     private static void decimal(ByteBuf out, long number) {
         if (number < 0) {
-            out.writeCharSequence(Long.toString(number), java.nio.charset.StandardCharsets.US_ASCII);
+            out.writeCharSequence(Long.toString(number), StandardCharsets.US_ASCII);
             return;
         }
         long power = 1;

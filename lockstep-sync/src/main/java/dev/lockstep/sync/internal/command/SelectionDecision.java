@@ -1,7 +1,8 @@
 package dev.lockstep.sync.internal.command;
 
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
 import dev.lockstep.sync.internal.key.KeyText;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.IntPredicate;
@@ -115,7 +116,7 @@ public final class SelectionDecision {
     }
 
     private static Words removal(Words words, int key) {
-        return Words.of("DEL".getBytes(StandardCharsets.US_ASCII), words.bytes(key));
+        return Words.of(ascii("DEL"), words.bytes(key));
     }
 
     private static int otherDatabase(Words copy, int database) {

@@ -15,11 +15,6 @@ public record SlotCommand(ReplicatedCommand command, Words words, int slot) {
         return hasCondition ? ExpectedReply.SOME_POSITIVE : command.reply();
     }
 
-    /** Whether it may be carried out a second time right behind the first. */
-    boolean isRepeatable() {
-        return command.isRepeatable(words);
-    }
-
     /** The places of the keys that it changes, in order. */
     int[] written() {
         return command.written(words);

@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.command;
 
-import dev.lockstep.sync.internal.key.Slots;
+import dev.lockstep.topology.internal.KeySlot;
 import io.netty.buffer.ByteBuf;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -138,7 +138,7 @@ public final class Words {
 
     /** The slot of a Redis Cluster that a key belongs to. */
     public int slot(int word) {
-        return Slots.of(data, bounds[2 * word], bounds[2 * word + 1]);
+        return KeySlot.of(data, bounds[2 * word], bounds[2 * word + 1]);
     }
 
     /** The same command with one word exchanged. */

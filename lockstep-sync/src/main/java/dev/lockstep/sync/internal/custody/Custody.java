@@ -1,7 +1,8 @@
 package dev.lockstep.sync.internal.custody;
 
-import dev.lockstep.sync.internal.key.Slots;
 import dev.lockstep.sync.internal.trouble.SourceMoved;
+import dev.lockstep.topology.internal.KeySlot;
+import java.util.Arrays;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.Map;
@@ -74,8 +75,8 @@ public final class Custody {
     }
 
     private void assign() {
-        int[] next = new int[Slots.COUNT];
-        java.util.Arrays.fill(next, NOBODY);
+        int[] next = new int[KeySlot.COUNT];
+        Arrays.fill(next, NOBODY);
         lanes.forEach((number, lane) -> lane.slots.stream().forEach(slot -> next[slot] = number));
         holders = next;
     }

@@ -1,11 +1,12 @@
 package dev.lockstep.sync.internal.custody;
 
-import dev.lockstep.sync.internal.key.Slots;
+import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.SlotRange;
+import dev.lockstep.topology.internal.KeySlot;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Comparator;
@@ -44,7 +45,7 @@ public record ShardNumbers(
             }
             int number = numbered.size() + 1;
             numbered.put(number, shard);
-            slots.put(number, Slots.bits(shard.slots()));
+            slots.put(number, SlotSets.of(shard.slots()));
         }
         return new ShardNumbers(numbered, slots, why);
     }
@@ -109,8 +110,8 @@ public record ShardNumbers(
         List<Likeness> all = new ArrayList<>();
         for (ShardRecord record : records) {
             for (Shard shard : shards) {
-                BitSet common = Slots.bits(shard.slots());
-                common.and(Slots.bits(record.slots()));
+                BitSet common = SlotSets.of(shard.slots());
+                common.and(SlotSets.of(record.slots()));
                 if (!common.isEmpty()) {
                     all.add(new Likeness(record, shard, common.cardinality()));
                 }
@@ -131,7 +132,7 @@ public record ShardNumbers(
     private static ShardNumbers claimed(List<Shard> shards, Map<Integer, Shard> numbered, Set<ShardRecord> records) {
         Map<Integer, BitSet> slots = new HashMap<>();
         numbered.keySet().forEach(number -> slots.put(number, new BitSet()));
-        for (int slot = 0; slot < Slots.COUNT; slot++) {
+        for (int slot = 0; slot < KeySlot.COUNT; slot++) {
             List<Integer> claims = new ArrayList<>();
             for (ShardRecord record : records) {
                 if (contains(record.slots(), slot)) {

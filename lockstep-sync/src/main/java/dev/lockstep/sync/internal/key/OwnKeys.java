@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.key;
 
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 
 /**
  * The keys that a copy keeps for itself in database 0 of its target. They are no part of the data.
@@ -24,9 +25,29 @@ public final class OwnKeys {
     /** All of them begin so. */
     public static final String PREFIX = "lockstep:ck:";
 
+    private static final String SLOT_0 = checkpoints(0);
+
+    public static final String RECORDS = SLOT_0 + ":lanes";
+    public static final String OWNER = SLOT_0 + ":owner";
+    public static final String EPOCH = SLOT_0 + ":epoch";
+    public static final String DOUBTS = SLOT_0 + ":doubts";
+
+    /** All that outlast a transaction in a target that is not sharded. */
+    public static final List<String> UNSHARDED = List.of(SLOT_0, RECORDS, OWNER, EPOCH, waitMarker(0), DOUBTS);
+
     private static final byte[] BEGINNING = PREFIX.getBytes(StandardCharsets.US_ASCII);
 
     private OwnKeys() {}
+
+    /** The hash with a slot's checkpoints, one field for each source shard. The key is in that slot. */
+    public static String checkpoints(int slot) {
+        return PREFIX + "{" + SlotTags.of(slot) + "}";
+    }
+
+    /** The key that a connection writes so that WAIT has a write to wait for. */
+    public static String waitMarker(int slot) {
+        return checkpoints(slot) + ":wait";
+    }
 
     /** What all of them begin with. */
     public static byte[] beginning() {

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.key;
 
+import dev.lockstep.topology.internal.KeySlot;
 import java.nio.charset.StandardCharsets;
 
 /** A short text for each slot of a Redis Cluster that, in braces, brings a key into it. */
@@ -17,11 +18,11 @@ public final class SlotTags {
 
     /** The first numbers that hit each slot: three or four letters and digits. */
     private static String[] find() {
-        String[] tags = new String[Slots.COUNT];
+        String[] tags = new String[KeySlot.COUNT];
         int left = tags.length;
         for (int number = 0; left > 0; number++) {
             String tag = Integer.toString(number, RADIX);
-            int slot = Slots.of(tag.getBytes(StandardCharsets.US_ASCII));
+            int slot = KeySlot.of(tag.getBytes(StandardCharsets.US_ASCII));
             if (tags[slot] == null) {
                 tags[slot] = tag;
                 left--;

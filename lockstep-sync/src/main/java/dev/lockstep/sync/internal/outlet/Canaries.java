@@ -1,13 +1,13 @@
 package dev.lockstep.sync.internal.outlet;
 
 import dev.lockstep.sync.internal.command.Words;
-import dev.lockstep.sync.internal.key.Slots;
+import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.Divergence;
 import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.topology.internal.KeySlot;
 import java.nio.charset.StandardCharsets;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -30,16 +30,14 @@ public final class Canaries {
     private static final long LOOK_EVERY = TimeUnit.SECONDS.toNanos(1);
 
     private final Outlets outlets;
-    private final Duration patience;
     private final ShardRecord record;
     private final String field;
     private final String value;
     private final List<CompletableFuture<Reply>> asked = new ArrayList<>();
     private long askedAt;
 
-    public Canaries(Outlets outlets, ShardRecord record, Duration patience) {
+    public Canaries(Outlets outlets, ShardRecord record) {
         this.outlets = outlets;
-        this.patience = patience;
         this.record = record;
         this.field = TargetStore.field(record.lane()) + ":sign";
         this.value = Long.toString(record.copyId());
@@ -98,16 +96,16 @@ public final class Canaries {
 
     private List<CompletableFuture<Reply>> send(String command, String... arguments) {
         List<CompletableFuture<Reply>> replies = new ArrayList<>();
-        for (int slot = 0; slot < (outlets.isSharded() ? Slots.COUNT : 1); slot += EVERY) {
-            List<String> words = new ArrayList<>(List.of(command, Checkpoint.key(slot)));
+        for (int slot = 0; slot < (outlets.isSharded() ? KeySlot.COUNT : 1); slot += EVERY) {
+            List<String> words = new ArrayList<>(List.of(command, OwnKeys.checkpoints(slot)));
             words.addAll(List.of(arguments));
-            replies.add(outlets.of(slot).replies(patience).send(Words.of(words.toArray(String[]::new))));
+            replies.add(outlets.of(slot).replies().send(Words.of(words.toArray(String[]::new))));
         }
         return replies;
     }
 
     private List<Reply> await(List<CompletableFuture<Reply>> replies) throws Setback, InterruptedException {
-        Replies any = outlets.records().replies(patience);
+        Replies any = outlets.records().replies();
         List<Reply> told = new ArrayList<>();
         for (CompletableFuture<Reply> reply : replies) {
             told.add(any.await(reply, Words.of("HGET")));

@@ -1,7 +1,6 @@
 package dev.lockstep.sync.internal.outlet;
 
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.key.SlotTags;
 import dev.lockstep.sync.internal.trouble.Obstacle;
 import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
@@ -14,11 +13,6 @@ import org.jspecify.annotations.Nullable;
  * @param offset the end of the last unit that the slot holds
  */
 public record Checkpoint(long copyId, long offset) {
-
-    /** The key that holds a slot's checkpoints, in that slot: a hash with a field for each source shard. */
-    public static String key(int slot) {
-        return OwnKeys.PREFIX + "{" + SlotTags.of(slot) + "}";
-    }
 
     /**
      * Reads what a field holds.

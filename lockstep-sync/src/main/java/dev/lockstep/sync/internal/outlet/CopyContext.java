@@ -9,7 +9,9 @@ import dev.lockstep.sync.internal.server.ExpiryTimes;
 import dev.lockstep.sync.internal.server.Link;
 import dev.lockstep.sync.internal.server.LinkOpener;
 import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.TopologyWatcher;
 import io.netty.channel.EventLoopGroup;
 import java.time.Duration;
 import java.util.Set;
@@ -24,22 +26,16 @@ public final class CopyContext {
     private static final long UNANSWERED_BYTES = 4 << 20;
 
     private final Target target;
-    private final Doors doors;
+    private final LinkOpener opener;
+    private final EventLoopGroup loops;
     private final Ownership ownership;
     private final Duration patience;
-    private final Clocks clocks;
+    private final LongSupplier clock;
+    private final LongSupplier wallClock;
     private final Libraries libraries = new Libraries();
-    private final Asked asked;
+    private final Options options;
     private final Set<Integer> liveOnce = ConcurrentHashMap.newKeySet();
     private volatile TargetFacts facts = new TargetFacts(new TargetShape(false, 1), null, new HashKey(0, 0), () -> 0);
-
-    /**
-     * The time.
-     *
-     * @param nanos monotonic nanoseconds
-     * @param millis milliseconds since 1970
-     */
-    public record Clocks(LongSupplier nanos, LongSupplier millis) {}
 
     /**
      * What is wanted.
@@ -51,7 +47,7 @@ public final class CopyContext {
      * @param acceptsLoss whether a source that has lost its data is copied all the same
      * @param leftOut told, for people, what cannot be copied
      */
-    public record Asked(
+    public record Options(
             String source,
             Selection selection,
             Throttle throttle,
@@ -59,16 +55,26 @@ public final class CopyContext {
             boolean acceptsLoss,
             Consumer<String> leftOut) {}
 
-    /** Who connects to the target, and who drives the connections. */
-    public record Doors(LinkOpener opener, EventLoopGroup loops) {}
-
-    public CopyContext(Target target, Doors doors, Ownership ownership, Duration patience, Clocks clocks, Asked asked) {
-        this.asked = asked;
-        this.target = target;
-        this.doors = doors;
+    /**
+     * @param clock monotonic nanoseconds
+     * @param wallClock milliseconds since 1970
+     */
+    public CopyContext(
+            Deployment target,
+            TopologyWatcher watcher,
+            EventLoopGroup loops,
+            Ownership ownership,
+            LongSupplier clock,
+            LongSupplier wallClock,
+            Options options) {
+        this.target = new Target(target, watcher);
+        this.opener = new LinkOpener(target);
+        this.patience = target.timeout();
+        this.loops = loops;
         this.ownership = ownership;
-        this.patience = patience;
-        this.clocks = clocks;
+        this.clock = clock;
+        this.wallClock = wallClock;
+        this.options = options;
     }
 
     void learnt(TargetFacts found) {
@@ -87,11 +93,11 @@ public final class CopyContext {
 
     /** An outlet that is not connected yet. */
     Outlet outlet(NodeAddress node) {
-        return new Outlet(node, UNANSWERED_BYTES, clocks.nanos(), patience, asked.throttle());
+        return new Outlet(node, UNANSWERED_BYTES, clock, patience, options.throttle());
     }
 
     CompletableFuture<Link> open(Outlet outlet, String name) {
-        return doors.opener().open(doors.loops(), outlet.node(), name, outlet);
+        return opener.open(loops, outlet.node(), name, outlet);
     }
 
     public TargetShape shape() {
@@ -137,20 +143,20 @@ public final class CopyContext {
     }
 
     public String source() {
-        return asked.source();
+        return options.source();
     }
 
     public Selection selection() {
-        return asked.selection();
+        return options.selection();
     }
 
     public boolean replacesByNothing() {
-        return asked.replacesByNothing();
+        return options.replacesByNothing();
     }
 
     /** Whether the user has accepted that this source shard lost its data. That ends once its copy is live again. */
     public boolean acceptsLoss(int lane) {
-        return asked.acceptsLoss() && !liveOnce.contains(lane);
+        return options.acceptsLoss() && !liveOnce.contains(lane);
     }
 
     public void noteLive(int lane) {
@@ -158,7 +164,7 @@ public final class CopyContext {
     }
 
     public Consumer<String> leftOut() {
-        return asked.leftOut();
+        return options.leftOut();
     }
 
     Target target() {
@@ -175,10 +181,10 @@ public final class CopyContext {
 
     /** Milliseconds since 1970. */
     public LongSupplier wallClock() {
-        return clocks.millis();
+        return wallClock;
     }
 
     public long now() {
-        return clocks.nanos().getAsLong();
+        return clock.getAsLong();
     }
 }

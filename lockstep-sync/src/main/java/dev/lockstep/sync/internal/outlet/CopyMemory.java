@@ -26,7 +26,7 @@ public record CopyMemory(
     public static final CopyMemory NOTHING = new CopyMemory(List.of(), null, null, false);
 
     /**
-     * Fields of {@link TargetStore#RECORDS}, beside one for each source shard, which is called by its number. Add no more:
+     * Fields of {@link OwnKeys#RECORDS}, beside one for each source shard, which is called by its number. Add no more:
      * released versions stop at a field that they do not know. {@link Notes} has room.
      */
     static final String SELECTION = "selection";
@@ -47,7 +47,7 @@ public record CopyMemory(
     }
 
     /**
-     * Reads the reply to {@code HGETALL} of {@link TargetStore#RECORDS}.
+     * Reads the reply to {@code HGETALL} of {@link OwnKeys#RECORDS}.
      *
      * @throws Obstacle if it is of a later format, or cannot be read
      */

@@ -6,7 +6,6 @@ import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.trouble.Divergence;
 import dev.lockstep.sync.internal.trouble.Setback;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -27,16 +26,14 @@ public final class Evictions {
 
     private final Outlets outlets;
     private final Notes notes;
-    private final Duration patience;
     private final Map<String, Long> before = new HashMap<>();
     private final Map<Outlet, CompletableFuture<Reply>> asked = new HashMap<>();
     private boolean watching;
     private long askedAt;
 
-    public Evictions(Outlets outlets, Notes notes, Duration patience) {
+    public Evictions(Outlets outlets, Notes notes) {
         this.outlets = outlets;
         this.notes = notes;
-        this.patience = patience;
     }
 
     /** @throws Setback while a server has evicted keys and still may, since a full copy would be in vain */
@@ -82,9 +79,7 @@ public final class Evictions {
     public void turn(long now) {
         if (watching && asked.isEmpty() && now - askedAt >= LOOK_EVERY) {
             askedAt = now;
-            outlets.all()
-                    .forEach(
-                            outlet -> asked.put(outlet, outlet.replies(patience).send(INFO)));
+            outlets.all().forEach(outlet -> asked.put(outlet, outlet.replies().send(INFO)));
         } else if (!asked.isEmpty() && asked.values().stream().allMatch(CompletableFuture::isDone)) {
             asked.forEach((outlet, reply) -> {
                 if (!reply.isCompletedExceptionally()) {
@@ -108,7 +103,7 @@ public final class Evictions {
     private List<ServerFacts> servers() throws Setback, InterruptedException {
         List<ServerFacts> servers = new ArrayList<>();
         for (Outlet outlet : outlets.all()) {
-            servers.add(ServerFacts.of(outlet.node(), outlet.replies(patience).ask(INFO), Map.of()));
+            servers.add(ServerFacts.of(outlet.node(), outlet.replies().ask(INFO), Map.of()));
         }
         return servers;
     }

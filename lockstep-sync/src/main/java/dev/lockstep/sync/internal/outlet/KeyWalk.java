@@ -3,21 +3,19 @@ package dev.lockstep.sync.internal.outlet;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.command.Words;
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.key.Slots;
+import dev.lockstep.sync.internal.server.Keyspace;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.topology.internal.KeySlot;
 import java.nio.ByteBuffer;
-import java.time.Duration;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,7 +27,6 @@ public final class KeyWalk {
      * has. So nodes are asked for their slots before and after, and if these are not the same, or some are on their way, the
      * walk has been in vain. */
 
-    private static final Pattern DATABASE = Pattern.compile("^db(\\d+):keys=\\d+,expires=(\\d+)", Pattern.MULTILINE);
     private static final Words KEYSPACE = Words.of("INFO", "keyspace");
 
     /** Which keys are wanted. */
@@ -57,7 +54,7 @@ public final class KeyWalk {
         }
 
         private boolean has(int database, byte[] key) {
-            return slots.get(Slots.of(key)) && selection.takes(database, key);
+            return slots.get(KeySlot.of(key)) && selection.takes(database, key);
         }
     }
 
@@ -65,18 +62,15 @@ public final class KeyWalk {
 
     private final Outlets outlets;
     private final Scope scope;
-    private final Duration patience;
     private final Step step;
     private final ArrayDeque<Place> left = new ArrayDeque<>();
     private final Map<Outlet, BitSet> owned = new HashMap<>();
     private String cursor = "0";
 
     /** Begins. */
-    public KeyWalk(Outlets outlets, Scope scope, Wanted wanted, Duration patience, Step step)
-            throws Setback, InterruptedException {
+    public KeyWalk(Outlets outlets, Scope scope, Wanted wanted, Step step) throws Setback, InterruptedException {
         this.outlets = outlets;
         this.scope = scope;
-        this.patience = patience;
         this.step = step;
         for (Outlet outlet : outlets.all()) {
             if (outlets.isSharded()) {
@@ -114,7 +108,7 @@ public final class KeyWalk {
     }
 
     private void take(Place place) throws Setback, InterruptedException {
-        Replies node = place.outlet().replies(patience);
+        Replies node = place.outlet().replies();
         select(node, place.database());
         List<Reply> page = Replies.elements(node.ask(Words.of("SCAN", cursor, "COUNT", "1000")));
         cursor = String.valueOf(Replies.text(page.get(0)));
@@ -133,13 +127,13 @@ public final class KeyWalk {
     }
 
     /** Connections have database 0 selected, and will have again. */
-    private static void select(Replies node, int database) throws Setback, InterruptedException {
+    static void select(Replies node, int database) throws Setback, InterruptedException {
         if (database != 0) {
             node.ask(Words.of("SELECT", Integer.toString(database)));
         }
     }
 
-    private static void leave(Replies node, int database) throws Setback, InterruptedException {
+    static void leave(Replies node, int database) throws Setback, InterruptedException {
         if (database != 0) {
             node.ask(Words.of("SELECT", "0"));
         }
@@ -153,26 +147,24 @@ public final class KeyWalk {
         if (outlets.isSharded() && wanted == Wanted.ALL) {
             return List.of(0);
         }
-        Replies node = outlet.replies(patience);
+        Replies node = outlet.replies();
         // The lease may end at any time, so that it is counted at the moment in which it is looked for.
         List<Reply> told = outlets.owns(outlet, 0)
-                ? node.together(KEYSPACE, Words.of("PTTL", Ownership.KEY))
+                ? node.together(KEYSPACE, Words.of("PTTL", OwnKeys.OWNER))
                 : List.of(node.ask(KEYSPACE));
         boolean leased = told.size() > 1 && told.get(1) instanceof Reply.Count time && time.value() >= 0;
         List<Integer> found = new ArrayList<>();
-        Matcher databases = DATABASE.matcher(String.valueOf(Replies.text(told.get(0))));
-        while (databases.find()) {
-            int database = Integer.parseInt(databases.group(1));
-            long expiring = Long.parseLong(databases.group(2)) - (leased && database == 0 ? 1 : 0);
+        for (Keyspace line : Keyspace.of(Replies.info(told.get(0)))) {
+            long expiring = line.expires() - (leased && line.database() == 0 ? 1 : 0);
             if (wanted == Wanted.ALL || expiring > 0) {
-                found.add(database);
+                found.add(line.database());
             }
         }
         return found;
     }
 
     private BitSet slotsOf(Outlet outlet) throws Setback, InterruptedException {
-        Reply told = outlet.replies(patience).ask(Words.of("CLUSTER", "NODES"));
+        Reply told = outlet.replies().ask(Words.of("CLUSTER", "NODES"));
         SlotView view;
         try {
             view = SlotView.parse(String.valueOf(Replies.text(told)));

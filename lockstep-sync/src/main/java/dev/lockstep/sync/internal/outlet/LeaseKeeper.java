@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.outlet;
 
 import dev.lockstep.sync.internal.command.Words;
+import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.trouble.Obstacle;
 import dev.lockstep.sync.internal.trouble.Setback;
@@ -45,7 +46,7 @@ public final class LeaseKeeper implements AutoCloseable {
     private void take() throws Setback, InterruptedException {
         Replies node = node();
         context.ownership().acquire(node);
-        byte[] own = Replies.bytes(node.ask(Words.of("DUMP", Ownership.EPOCHS)));
+        byte[] own = Replies.bytes(node.ask(Words.of("DUMP", OwnKeys.EPOCH)));
         if (own == null) {
             throw new Setback("what was written there is gone again");
         }
@@ -59,7 +60,7 @@ public final class LeaseKeeper implements AutoCloseable {
             now = context.connectToRecords();
             outlet = now;
         }
-        return now.replies(context.patience());
+        return now.replies();
     }
 
     private void disconnect() {

@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.outlet;
 
 import dev.lockstep.sync.internal.command.Words;
+import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.trouble.Setback;
 import org.jspecify.annotations.Nullable;
@@ -9,7 +10,7 @@ import org.jspecify.annotations.Nullable;
 public final class Notes {
     /* Every release reads the hash of a slot only by the names of its fields, and removes it at a cut-over. */
 
-    static final String KEY = Checkpoint.key(0);
+    static final String KEY = OwnKeys.checkpoints(0);
 
     /** What is noted. */
     public enum Note {

@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.Condition;
 import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -67,7 +68,7 @@ public final class Outlet implements Link.Fate, AutoCloseable {
     }
 
     /** For single questions. */
-    public Replies replies(Duration patience) {
+    public Replies replies() {
         return new Replies(link(), patience);
     }
 
@@ -182,17 +183,12 @@ public final class Outlet implements Link.Fate, AutoCloseable {
         fail(new Trouble("the connection to " + node + " was lost: " + why, false, -1));
     }
 
-    /** What is waited for, under the lock. */
-    private interface Waited {
-        boolean isSo();
-    }
-
-    private void await(Waited waited) throws Setback, InterruptedException {
+    private void await(BooleanSupplier condition) throws Setback, InterruptedException {
         lock.lockInterruptibly();
         try {
             throwTrouble();
             long since = clock.getAsLong();
-            while (!waited.isSo()) {
+            while (!condition.getAsBoolean()) {
                 changed.await(1, TimeUnit.SECONDS);
                 throwTrouble();
                 throwIfSilent(Math.max(since, answeredAt));

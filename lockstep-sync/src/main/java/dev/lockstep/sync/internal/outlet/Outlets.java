@@ -6,7 +6,6 @@ import dev.lockstep.sync.internal.server.LinkOpener;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.trouble.Setback;
 import dev.lockstep.topology.NodeAddress;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -47,10 +46,10 @@ public final class Outlets implements Route, AutoCloseable {
             connect(every, context, context.ownership().connectionName());
             // A Valkey in import mode does not let keys expire under who says this; others do not know the word.
             every.forEach(outlet -> outlet.link().call(Words.of("CLIENT", "IMPORT-SOURCE", "ON")));
-            Replies records = outlets.records.replies(context.patience());
+            Replies records = outlets.records.replies();
             context.ownership().renew(records); // who is not the owner has nobody cut off
             for (Outlet outlet : outlets.all()) {
-                context.ownership().expelOthers(outlet.replies(context.patience()));
+                context.ownership().expelOthers(outlet.replies());
             }
             context.ownership().renew(records); // after all connections have their names
             made = true;
@@ -120,8 +119,8 @@ public final class Outlets implements Route, AutoCloseable {
     }
 
     /** For single questions to each of them. */
-    public List<Replies> replies(Duration patience) {
-        return byNode.values().stream().map(outlet -> outlet.replies(patience)).toList();
+    public List<Replies> replies() {
+        return byNode.values().stream().map(Outlet::replies).toList();
     }
 
     /** To the owner of slot 0, for what is remembered of the copy: always in database 0. */

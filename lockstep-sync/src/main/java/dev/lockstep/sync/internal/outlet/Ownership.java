@@ -2,12 +2,14 @@ package dev.lockstep.sync.internal.outlet;
 
 import dev.lockstep.sync.internal.command.Words;
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.key.SlotTags;
+import dev.lockstep.sync.internal.server.Keyspace;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.Obstacle;
 import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.topology.internal.InfoText;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
@@ -29,8 +31,6 @@ public final class Ownership {
      * If even the epoch is gone, the target was emptied. Whoever was its owner may take it again: of two only one can. But a
      * deployment can also lead to another server than before, whose data is nobody's to remove; so that has to be empty too. */
 
-    public static final String KEY = OwnKeys.PREFIX + "{" + SlotTags.of(0) + "}:owner";
-    public static final String EPOCHS = OwnKeys.PREFIX + "{" + SlotTags.of(0) + "}:epoch";
     private static final String NAME = "lockstep-sync-";
     private static final long LEASE_MILLIS = 10_000;
     private static final long LOOK_AGAIN_NANOS = 200_000_000;
@@ -63,10 +63,10 @@ public final class Ownership {
      */
     void acquire(Replies node) throws Setback, InterruptedException {
         long left = Long.MAX_VALUE;
-        while (!(node.ask(Words.of("SET", KEY, owner, "NX", "PX", Long.toString(LEASE_MILLIS)))
+        while (!(node.ask(Words.of("SET", OwnKeys.OWNER, owner, "NX", "PX", Long.toString(LEASE_MILLIS)))
                 instanceof Reply.Status)) {
-            String other = Replies.text(node.ask(Words.of("GET", KEY)));
-            long now = node.ask(Words.of("PTTL", KEY)) instanceof Reply.Count number ? number.value() : 0;
+            String other = Replies.text(node.ask(Words.of("GET", OwnKeys.OWNER)));
+            long now = Replies.number(node.ask(Words.of("PTTL", OwnKeys.OWNER)), 0);
             if (now > left || now > LEASE_MILLIS) {
                 throw new Obstacle("Another process copies to this target: " + other + ". Stop that one first");
             }
@@ -76,18 +76,18 @@ public final class Ownership {
                 throw new InterruptedException();
             }
         }
-        epoch = node.ask(Words.of("INCR", EPOCHS)) instanceof Reply.Count number ? number.value() : 0;
+        epoch = Replies.number(node.ask(Words.of("INCR", OwnKeys.EPOCH)), 0);
         server = serverRun(node);
     }
 
     /** Prolongs the lease, to be called every second or two. */
     void renew(Replies node) throws Setback, InterruptedException {
-        String now = Replies.text(node.ask(Words.of("GET", KEY)));
+        String now = Replies.text(node.ask(Words.of("GET", OwnKeys.OWNER)));
         if (now == null && mayReturn(node)) {
-            node.ask(Words.of("SET", KEY, owner, "NX", "PX", Long.toString(LEASE_MILLIS)));
-            now = Replies.text(node.ask(Words.of("GET", KEY)));
+            node.ask(Words.of("SET", OwnKeys.OWNER, owner, "NX", "PX", Long.toString(LEASE_MILLIS)));
+            now = Replies.text(node.ask(Words.of("GET", OwnKeys.OWNER)));
             if (owner.equals(now)) {
-                node.ask(Words.of("SET", EPOCHS, Long.toString(epoch), "NX"));
+                node.ask(Words.of("SET", OwnKeys.EPOCH, Long.toString(epoch), "NX"));
             }
         }
         if (!owner.equals(now)) {
@@ -95,7 +95,7 @@ public final class Ownership {
                     + " does, since this one stood still, or was cut off, for longer than its lease";
             check();
         }
-        node.ask(Words.of("PEXPIRE", KEY, Long.toString(LEASE_MILLIS)));
+        node.ask(Words.of("PEXPIRE", OwnKeys.OWNER, Long.toString(LEASE_MILLIS)));
     }
 
     /**
@@ -104,12 +104,12 @@ public final class Ownership {
      * @throws Obstacle if this is another server, with data of its own: it is not the one that was to be written to
      */
     private boolean mayReturn(Replies node) throws Setback, InterruptedException {
-        String latest = Replies.text(node.ask(Words.of("GET", EPOCHS)));
+        String latest = Replies.text(node.ask(Words.of("GET", OwnKeys.EPOCH)));
         if (latest != null) {
             return latest.equals(Long.toString(epoch));
         }
-        boolean empty = !String.valueOf(Replies.text(node.ask(Words.of("INFO", "keyspace"))))
-                .contains("keys=");
+        boolean empty = Keyspace.of(Replies.info(node.ask(Words.of("INFO", "keyspace"))))
+                .isEmpty();
         if (!empty && !serverRun(node).equals(server)) {
             lost = node + " does not know of this copy, and holds other data; expected the server that was copied"
                     + " to so far. If it is to be overwritten, start again";
@@ -119,11 +119,8 @@ public final class Ownership {
     }
 
     private static String serverRun(Replies node) throws Setback, InterruptedException {
-        return String.valueOf(Replies.text(node.ask(Words.of("INFO", "server"))))
-                .lines()
-                .filter(line -> line.startsWith("run_id:"))
-                .findFirst()
-                .orElse("unknown");
+        InfoText server = Replies.info(node.ask(Words.of("INFO", "server")));
+        return Objects.requireNonNullElse(server.field("run_id"), "unknown");
     }
 
     /** Cuts what former owners have left at a node. */
@@ -159,14 +156,14 @@ public final class Ownership {
     /** What makes it this process's again in a database that is emptied in the same transaction. */
     public List<Words> claim() {
         return List.of(
-                Words.of("SET", KEY, owner, "PX", Long.toString(LEASE_MILLIS)),
-                Words.of("SET", EPOCHS, Long.toString(epoch)));
+                Words.of("SET", OwnKeys.OWNER, owner, "PX", Long.toString(LEASE_MILLIS)),
+                Words.of("SET", OwnKeys.EPOCH, Long.toString(epoch)));
     }
 
     /** Lets go of it, so that a successor need not wait. */
     void release(Replies node) throws Setback, InterruptedException {
-        if (owner.equals(Replies.text(node.ask(Words.of("GET", KEY))))) {
-            node.ask(Words.of("DEL", KEY));
+        if (owner.equals(Replies.text(node.ask(Words.of("GET", OwnKeys.OWNER))))) {
+            node.ask(Words.of("DEL", OwnKeys.OWNER));
         }
     }
 }

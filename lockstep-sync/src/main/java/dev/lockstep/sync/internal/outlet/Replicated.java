@@ -1,13 +1,16 @@
 package dev.lockstep.sync.internal.outlet;
 
 import dev.lockstep.sync.internal.command.Words;
+import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.Setback;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.function.LongSupplier;
 
 /**
@@ -37,14 +40,9 @@ public final class Replicated {
         all.add(outlets.records());
         for (Outlet outlet : all) {
             int slot = outlet == outlets.records() ? 0 : outlets.slotOf(outlet);
-            outlet.replies(context.patience()).ask(Words.of("SET", key(slot), "1"));
+            outlet.replies().ask(Words.of("SET", OwnKeys.waitMarker(slot), "1"));
         }
         return new Replicated(context.target(), all, context.patience());
-    }
-
-    /** What is written in a slot so that there is something to wait for. */
-    public static String key(int slot) {
-        return Checkpoint.key(slot) + ":wait";
     }
 
     /** Asks, if nothing is being asked. */
@@ -105,7 +103,7 @@ public final class Replicated {
             CompletableFuture.allOf(asked.toArray(CompletableFuture<?>[]::new))
                     .exceptionally(lost -> null)
                     .get(patience.toNanos(), TimeUnit.NANOSECONDS);
-        } catch (java.util.concurrent.ExecutionException | java.util.concurrent.TimeoutException e) {
+        } catch (ExecutionException | TimeoutException e) {
             throw new Setback("the target did not answer WAIT");
         }
     }

@@ -1,5 +1,7 @@
 package dev.lockstep.sync.internal.outlet;
 
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
 import dev.lockstep.sync.internal.command.Resp;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.KeyHashes;
@@ -11,7 +13,6 @@ import dev.lockstep.sync.internal.trouble.Setback;
 import io.netty.buffer.ByteBuf;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -26,20 +27,18 @@ import org.jspecify.annotations.Nullable;
 public final class Sweep {
 
     private static final int FEW_PAGES = 100;
-    private static final byte[] UNLINK = "UNLINK".getBytes(StandardCharsets.US_ASCII);
-    private static final byte[] PEXPIREAT = "PEXPIREAT".getBytes(StandardCharsets.US_ASCII);
+    private static final byte[] UNLINK = ascii("UNLINK");
+    private static final byte[] PEXPIREAT = ascii("PEXPIREAT");
 
     private final Outlets outlets;
     private final BitSet slots;
     private final Selection selection;
-    private final Duration patience;
 
     /** @param slots by which keys are chosen; those of a Redis Cluster, even if the target is none */
-    public Sweep(Outlets outlets, BitSet slots, Selection selection, Duration patience) {
+    public Sweep(Outlets outlets, BitSet slots, Selection selection) {
         this.selection = selection;
         this.outlets = outlets;
         this.slots = slots;
-        this.patience = patience;
     }
 
     /** Removes all keys, of one database or (-1) of all. */
@@ -109,7 +108,6 @@ public final class Sweep {
                 outlets,
                 new KeyWalk.Scope(slots, selection, -1),
                 KeyWalk.Wanted.EXPIRING,
-                patience,
                 (node, outlet, database, keys) -> trueTimes(node, outlet, keys));
     }
 
@@ -135,11 +133,11 @@ public final class Sweep {
     }
 
     private static byte[] number(long number) {
-        return Long.toString(number).getBytes(StandardCharsets.US_ASCII);
+        return ascii(Long.toString(number));
     }
 
     private KeyWalk walk(int only, KeyWalk.Step step) throws Setback, InterruptedException {
-        return new KeyWalk(outlets, new KeyWalk.Scope(slots, selection, only), KeyWalk.Wanted.ALL, patience, step);
+        return new KeyWalk(outlets, new KeyWalk.Scope(slots, selection, only), KeyWalk.Wanted.ALL, step);
     }
 
     private static void remove(Outlet outlet, List<byte[]> keys) throws Setback, InterruptedException {

@@ -1,6 +1,5 @@
 package dev.lockstep.sync.internal.outlet;
 
-import dev.lockstep.sync.internal.key.Slots;
 import dev.lockstep.sync.internal.trouble.Setback;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
@@ -8,6 +7,7 @@ import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
 import dev.lockstep.topology.TopologyWatcher;
+import dev.lockstep.topology.internal.KeySlot;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -29,11 +29,6 @@ public final class Target {
     /** Whether keys belong to slots. If not, all of it is slot 0, and there may be several databases. */
     boolean isSharded() {
         return sharded;
-    }
-
-    /** The slot of a key. */
-    int slot(byte[] data, int from, int length) {
-        return sharded ? Slots.of(data, from, length) : 0;
     }
 
     /** The primary of each shard, and which slots are its own, as they are now. */
@@ -66,8 +61,8 @@ public final class Target {
             return List.copyOf(primaries.keySet());
         }
         Topology now = watcher.current();
-        List<NodeAddress> owners = new ArrayList<>(Slots.COUNT);
-        for (int slot = 0; slot < Slots.COUNT; slot++) {
+        List<NodeAddress> owners = new ArrayList<>(KeySlot.COUNT);
+        for (int slot = 0; slot < KeySlot.COUNT; slot++) {
             Shard shard = now.shardOf(slot);
             if (shard == null || shard.primary() == null) {
                 throw new Setback("no shard owns slot " + slot + " of the target");

@@ -3,15 +3,15 @@ package dev.lockstep.sync.internal.outlet;
 /** The target's refusal of something that it will refuse again; for the lane, which knows what stood at its place. */
 public final class TargetRefused extends RuntimeException {
 
-    private final transient Outlet.Trouble trouble;
+    private final long place;
 
     TargetRefused(Outlet.Trouble trouble) {
         super(trouble.why());
-        this.trouble = trouble;
+        this.place = trouble.place();
     }
 
     /** Where what was refused stood in the snapshot or the stream; -1 if that is not known. */
     public long place() {
-        return trouble.place();
+        return place;
     }
 }

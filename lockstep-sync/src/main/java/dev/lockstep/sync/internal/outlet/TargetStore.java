@@ -1,16 +1,15 @@
 package dev.lockstep.sync.internal.outlet;
 
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.command.Words;
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.key.SlotTags;
-import dev.lockstep.sync.internal.key.Slots;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.Divergence;
 import dev.lockstep.sync.internal.trouble.Setback;
-import java.nio.charset.StandardCharsets;
-import java.time.Duration;
+import dev.lockstep.topology.internal.KeySlot;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -24,36 +23,32 @@ import org.jspecify.annotations.Nullable;
  */
 public final class TargetStore {
 
-    public static final String RECORDS = OwnKeys.PREFIX + "{" + SlotTags.of(0) + "}:lanes";
-
     private final Outlets outlets;
     private final Replies records;
-    private final Duration patience;
     private @Nullable Canaries signs;
 
-    public TargetStore(Outlets outlets, Duration patience) {
+    public TargetStore(Outlets outlets) {
         this.outlets = outlets;
-        this.patience = patience;
-        this.records = outlets.records().replies(patience);
+        this.records = outlets.records().replies();
     }
 
     /** What is remembered of a source shard; null if nothing is. */
     @Nullable
     public ShardRecord record(int lane) throws Setback, InterruptedException {
-        String text = Replies.text(records.ask(Words.of("HGET", RECORDS, Integer.toString(lane))));
+        String text = Replies.text(records.ask(Words.of("HGET", OwnKeys.RECORDS, Integer.toString(lane))));
         return text == null ? null : ShardRecord.parse(lane, text);
     }
 
     /** All that is remembered. */
     public static CopyMemory memory(Replies records) throws Setback, InterruptedException {
-        return CopyMemory.of(records.ask(Words.of("HGETALL", RECORDS)));
+        return CopyMemory.of(records.ask(Words.of("HGETALL", OwnKeys.RECORDS)));
     }
 
     /** Remembers what is copied from where, to be done before any source shard is remembered. */
     public void write(Selection selection, DeploymentIdentity source) throws Setback, InterruptedException {
         records.ask(Words.of(
                 "HSET",
-                RECORDS,
+                OwnKeys.RECORDS,
                 CopyMemory.SELECTION,
                 selection.toString(),
                 CopyMemory.SOURCE,
@@ -64,17 +59,17 @@ public final class TargetStore {
 
     /** Forgets the copy. What others of its keys say is of no use any more. */
     public void forgetCopy() throws Setback, InterruptedException {
-        records.ask(Words.of("DEL", RECORDS, Notes.KEY));
+        records.ask(Words.of("DEL", OwnKeys.RECORDS, Notes.KEY));
     }
 
     /** Forgets a source shard. */
     public void forget(int lane) throws Setback, InterruptedException {
-        records.ask(Words.of("HDEL", RECORDS, Integer.toString(lane)));
+        records.ask(Words.of("HDEL", OwnKeys.RECORDS, Integer.toString(lane)));
     }
 
     /** Forgets all source shards, so that each is copied anew. What of them is copied stays as it is. */
     public void forgetAll() throws Setback, InterruptedException {
-        List<String> words = new ArrayList<>(List.of("HDEL", RECORDS));
+        List<String> words = new ArrayList<>(List.of("HDEL", OwnKeys.RECORDS));
         memory(records).lanes().forEach(record -> words.add(Integer.toString(record.lane())));
         if (words.size() > 2) {
             records.ask(Words.of(
@@ -87,8 +82,8 @@ public final class TargetStore {
         if (signs != null) {
             signs.remember(record);
         }
-        records.ask(
-                Words.of("HSET", RECORDS, Integer.toString(record.lane()), record.toString(), CopyMemory.BEGUN, "1"));
+        records.ask(Words.of(
+                "HSET", OwnKeys.RECORDS, Integer.toString(record.lane()), record.toString(), CopyMemory.BEGUN, "1"));
     }
 
     /** To be asked for what else is kept beside the records. */
@@ -99,11 +94,11 @@ public final class TargetStore {
     /** How far each slot has come that has taken something of this source shard since its last full copy. */
     public Map<Integer, Long> checkpoints(ShardRecord record) throws Setback, InterruptedException {
         Map<Integer, Long> offsets = new HashMap<>();
-        int slots = outlets.isSharded() ? Slots.COUNT : 1;
+        int slots = outlets.isSharded() ? KeySlot.COUNT : 1;
         String field = field(record.lane());
         List<CompletableFuture<Reply>> asked = new ArrayList<>(slots);
         for (int slot = 0; slot < slots; slot++) {
-            asked.add(outlets.of(slot).replies(patience).send(Words.of("HGET", Checkpoint.key(slot), field)));
+            asked.add(outlets.of(slot).replies().send(Words.of("HGET", OwnKeys.checkpoints(slot), field)));
         }
         for (int slot = 0; slot < slots; slot++) {
             Checkpoint checkpoint = Checkpoint.parse(Replies.bytes(records.await(asked.get(slot), Words.of("HGET"))));
@@ -116,7 +111,7 @@ public final class TargetStore {
 
     /** From now on {@link #turn} looks whether the signs of this full copy are there. */
     public Canaries watch(ShardRecord record) {
-        Canaries those = new Canaries(outlets, record, patience);
+        Canaries those = new Canaries(outlets, record);
         signs = those;
         return those;
     }
@@ -134,6 +129,6 @@ public final class TargetStore {
     }
 
     public static byte[] fieldBytes(int lane) {
-        return field(lane).getBytes(StandardCharsets.US_ASCII);
+        return ascii(field(lane));
     }
 }

@@ -1,11 +1,9 @@
 package dev.lockstep.sync.internal.outlet;
 
-import dev.lockstep.sync.internal.command.Words;
 import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.key.Slots;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.trouble.Setback;
-import java.time.Duration;
+import dev.lockstep.topology.internal.KeySlot;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Collection;
@@ -21,12 +19,10 @@ public final class TrueTimes {
     private record Place(Outlet outlet, int database) {}
 
     private final Outlets outlets;
-    private final Duration patience;
     private final ArrayDeque<DatabaseKey> left;
 
-    public TrueTimes(Outlets outlets, Duration patience, Collection<DatabaseKey> keys) {
+    public TrueTimes(Outlets outlets, Collection<DatabaseKey> keys) {
         this.outlets = outlets;
-        this.patience = patience;
         this.left = new ArrayDeque<>(keys);
     }
 
@@ -36,20 +32,16 @@ public final class TrueTimes {
         for (int i = 0; i < PAGE && !left.isEmpty(); i++) {
             DatabaseKey key = left.remove();
             byte[] name = key.bytes();
-            Outlet outlet = outlets.of(outlets.isSharded() ? Slots.of(name) : 0);
+            Outlet outlet = outlets.of(outlets.isSharded() ? KeySlot.of(name) : 0);
             keys.computeIfAbsent(new Place(outlet, key.database()), none -> new ArrayList<>())
                     .add(name);
         }
         for (Map.Entry<Place, List<byte[]>> each : keys.entrySet()) {
-            Replies node = each.getKey().outlet().replies(patience);
+            Replies node = each.getKey().outlet().replies();
             int database = each.getKey().database();
-            if (database != 0) {
-                node.ask(Words.of("SELECT", Integer.toString(database)));
-            }
+            KeyWalk.select(node, database);
             Sweep.trueTimes(node, each.getKey().outlet(), each.getValue());
-            if (database != 0) {
-                node.ask(Words.of("SELECT", "0"));
-            }
+            KeyWalk.leave(node, database);
         }
         return !left.isEmpty();
     }

@@ -1,9 +1,9 @@
 package dev.lockstep.sync.internal.rdb;
 
 import dev.lockstep.sync.internal.key.KeyText;
-import dev.lockstep.sync.internal.key.Slots;
 import dev.lockstep.sync.internal.trouble.Obstacle;
 import dev.lockstep.sync.internal.trouble.SourceMoved;
+import dev.lockstep.topology.internal.KeySlot;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
@@ -198,7 +198,7 @@ public final class RdbSplitter {
         long slot = window.count();
         long keys = window.count();
         window.count();
-        if (slot >= Slots.COUNT) {
+        if (slot >= KeySlot.COUNT) {
             throw new RdbDamage("before byte " + window.position() + " the slot " + slot + " begins");
         }
         facts.beginSlot((int) slot, keys);

@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.rdb;
 
-import dev.lockstep.sync.internal.key.Slots;
+import dev.lockstep.topology.internal.KeySlot;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
@@ -39,7 +39,7 @@ public final class RdbString {
 
     /** The slot of a cluster, if this is a key. */
     int slot() {
-        return Slots.of(data, from, length);
+        return KeySlot.of(data, from, length);
     }
 
     /** As text, if that is what it is. */

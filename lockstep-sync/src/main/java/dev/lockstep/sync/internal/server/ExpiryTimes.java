@@ -1,8 +1,9 @@
 package dev.lockstep.sync.internal.server;
 
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
 import dev.lockstep.sync.internal.command.Words;
 import dev.lockstep.sync.internal.trouble.Setback;
-import java.nio.charset.StandardCharsets;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -29,7 +30,7 @@ public enum ExpiryTimes {
 
     /** The command that asks for it. */
     public byte[] command() {
-        return command.getBytes(StandardCharsets.US_ASCII);
+        return ascii(command);
     }
 
     public Words about(byte[] key) {
@@ -52,7 +53,7 @@ public enum ExpiryTimes {
 
     /** Milliseconds since 1970; -1 for a key that does not expire, -2 for none. */
     public long of(Reply reply, long clock) {
-        long told = reply instanceof Reply.Count count ? count.value() : -2;
+        long told = Replies.number(reply, -2);
         return told < 0 || this == ABSOLUTE ? told : clock + told;
     }
 }

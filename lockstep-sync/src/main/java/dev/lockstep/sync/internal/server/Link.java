@@ -95,10 +95,6 @@ public final class Link {
         expiries = how;
     }
 
-    EventLoop loop() {
-        return loop;
-    }
-
     /** Whether what is written goes out about as fast as it comes; if not, {@link Fate#writable} tells when it does. */
     public boolean isWritable() {
         return channel.isWritable();

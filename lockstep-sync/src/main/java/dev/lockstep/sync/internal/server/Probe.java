@@ -1,5 +1,7 @@
 package dev.lockstep.sync.internal.server;
 
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
 import dev.lockstep.sync.internal.command.Words;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.trouble.Setback;
@@ -15,7 +17,6 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.LongSupplier;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** A connection to one server on which it is only asked. Confined to one thread. */
@@ -23,8 +24,6 @@ public final class Probe implements AutoCloseable {
 
     /** What a transaction does not queue but does: it is tried in a rehearsal only. */
     private static final Set<String> NOT_QUEUED = Set.of("multi", "exec", "psync", "replconf");
-
-    private static final Pattern MODULE_NAME = Pattern.compile("(?:^| )name=([^,]+)");
 
     private final Link link;
     private final Replies replies;
@@ -87,29 +86,18 @@ public final class Probe implements AutoCloseable {
             throws Setback, InterruptedException {
         ServerFacts brief = briefly(settings);
         long before = clock.getAsLong();
-        List<Reply> time = Replies.elements(ask("TIME"));
+        long time = ExpiryTimes.millis(ask("TIME"));
         long middle = before + (clock.getAsLong() - before) / 2;
         byte[] dump = Replies.bytes(ask("FUNCTION", "DUMP"));
         return new ServerFacts(
                 brief.address(),
                 brief.info(),
                 brief.config(),
-                modules(brief.text(ServerFacts.MODULE)),
                 indexes(),
                 dump == null ? RdbFormat.before7(brief.text("redis_version")) : RdbFormat.ofPayload(dump),
                 Replies.elements(ask("FUNCTION", "LIST")).size(),
-                time.size() < 2 ? 0 : millis(time) - middle,
+                time == 0 ? 0 : time - middle,
                 rights(needed));
-    }
-
-    private static long millis(List<Reply> time) {
-        return Long.parseLong(String.valueOf(Replies.text(time.get(0)))) * 1_000
-                + Long.parseLong(String.valueOf(Replies.text(time.get(1)))) / 1_000;
-    }
-
-    /** @param info such as {@code name=search,ver=80001,…}, for each of them */
-    private static List<String> modules(String info) {
-        return MODULE_NAME.matcher(info).results().map(found -> found.group(1)).toList();
     }
 
     private @Nullable List<String> indexes() throws Setback, InterruptedException {
@@ -186,10 +174,6 @@ public final class Probe implements AutoCloseable {
             words[i + 3] = command.bytes(i);
         }
         return ask(Words.of(words));
-    }
-
-    private static byte[] ascii(String text) {
-        return text.getBytes(StandardCharsets.US_ASCII);
     }
 
     /** What the node keeps of a copy; nothing if it may not be read. */

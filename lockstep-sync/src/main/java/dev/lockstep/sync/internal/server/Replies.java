@@ -6,10 +6,12 @@ import dev.lockstep.sync.internal.trouble.Setback;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
+import dev.lockstep.topology.internal.InfoText;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -117,6 +119,16 @@ public final class Replies {
         return reply instanceof Reply.Status status
                 ? status.text()
                 : bytes == null ? null : new String(bytes, StandardCharsets.UTF_8);
+    }
+
+    /** A reply to {@code INFO}. It has no fields if the server refused. */
+    public static InfoText info(Reply reply) {
+        return new InfoText(Objects.requireNonNullElse(text(reply), ""));
+    }
+
+    /** The integer, or {@code otherwise} for any other reply. */
+    public static long number(Reply reply, long otherwise) {
+        return reply instanceof Reply.Count count ? count.value() : otherwise;
     }
 
     public static List<Reply> elements(Reply reply) {

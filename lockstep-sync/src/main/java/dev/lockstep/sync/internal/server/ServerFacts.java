@@ -2,18 +2,18 @@ package dev.lockstep.sync.internal.server;
 
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.topology.NodeAddress;
-import java.util.HashMap;
+import dev.lockstep.topology.internal.InfoText;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The facts that one server tells of itself when it is asked, without being changed. Immutable.
  *
- * @param info the lines of INFO
  * @param config what was asked of its settings; lacks what it does not tell
- * @param modules their names
  * @param indexes the names of its search indexes; null if its user may not be told
  * @param format in which it writes values; null if it does not tell
  * @param libraries how many libraries of functions it has
@@ -22,17 +22,17 @@ import org.jspecify.annotations.Nullable;
  */
 public record ServerFacts(
         NodeAddress address,
-        Map<String, String> info,
+        InfoText info,
         Map<String, String> config,
-        List<String> modules,
+
         @Nullable List<String> indexes,
         @Nullable RdbFormat format,
         int libraries,
         long aheadMillis,
         Rights rights) {
 
-    /** INFO has a line of this name for each module. */
-    static final String MODULE = "module";
+    /** INFO has one such line for each module. */
+    private static final Pattern MODULE = Pattern.compile("(?m)^module:name=([^,\\r\\n]+)");
 
     /**
      * What a user may do of what a copy needs.
@@ -54,35 +54,33 @@ public record ServerFacts(
 
     /** What a reply to {@code INFO} tells; nothing if it is an error. */
     public static ServerFacts of(NodeAddress address, Reply reply, Map<String, String> config) {
-        Map<String, String> info = new HashMap<>();
-        for (String line : String.valueOf(Replies.text(reply)).split("\r\n", -1)) {
-            int colon = line.indexOf(':');
-            if (colon > 0) {
-                String name = line.substring(0, colon);
-                String value = line.substring(colon + 1);
-                info.merge(name, value, (one, other) -> name.equals(MODULE) ? one + " " + other : other);
-            }
-        }
-        return new ServerFacts(address, info, config, List.of(), null, null, 0, 0, Rights.NOT_ASKED);
+        return new ServerFacts(address, Replies.info(reply), config, null, null, 0, 0, Rights.NOT_ASKED);
+    }
+
+    public List<String> modules() {
+        return MODULE.matcher(info.text())
+                .results()
+                .map(found -> found.group(1))
+                .toList();
     }
 
     public String text(String field) {
-        return info.getOrDefault(field, "");
+        return Objects.requireNonNullElse(info.field(field), "");
     }
 
     /** A number of INFO; 0 if it is missing. */
     public long number(String field) {
-        return number(info, field, 0);
+        return parse(text(field), 0);
     }
 
     /** A number among the settings. */
     public long setting(String name, long otherwise) {
-        return number(config, name, otherwise);
+        return parse(config.getOrDefault(name, ""), otherwise);
     }
 
-    private static long number(Map<String, String> from, String name, long otherwise) {
+    private static long parse(String number, long otherwise) {
         try {
-            return Long.parseLong(from.getOrDefault(name, ""));
+            return Long.parseLong(number);
         } catch (NumberFormatException e) {
             return otherwise;
         }
@@ -97,17 +95,13 @@ public record ServerFacts(
     /** How many keys each database has. */
     public Map<Integer, Long> keys() {
         Map<Integer, Long> keys = new TreeMap<>();
-        info.forEach((field, value) -> {
-            if (field.matches("db\\d+") && value.startsWith("keys=")) {
-                keys.put(Integer.parseInt(field.substring(2)), Long.parseLong(value.substring(5, value.indexOf(','))));
-            }
-        });
+        Keyspace.of(info).forEach(line -> keys.put(line.database(), line.keys()));
         return keys;
     }
 
     /** Such as {@code redis 7.0.15}. */
     public String version() {
-        return info.containsKey("valkey_version")
+        return info.field("valkey_version") != null
                 ? "valkey " + text("valkey_version")
                 : "redis " + text("redis_version");
     }

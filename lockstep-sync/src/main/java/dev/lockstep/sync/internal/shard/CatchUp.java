@@ -159,7 +159,7 @@ final class CatchUp implements StreamCopy.Ahead {
             }
             return way.sweep().trueTimes()::page;
         }
-        return new TrueTimes(way.outlets(), context.patience(), graced)::page;
+        return new TrueTimes(way.outlets(), graced)::page;
     }
 
     /** Whether there is nothing to be done but to wait for what arrives. */

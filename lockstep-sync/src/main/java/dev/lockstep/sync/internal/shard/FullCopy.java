@@ -1,17 +1,21 @@
 package dev.lockstep.sync.internal.shard;
 
+import dev.lockstep.sync.internal.apply.DoubtStore;
+import dev.lockstep.sync.internal.apply.Doubts;
 import dev.lockstep.sync.internal.apply.SnapshotCopy;
 import dev.lockstep.sync.internal.apply.SnapshotKeys;
 import dev.lockstep.sync.internal.key.KeyHashes;
-import dev.lockstep.sync.internal.key.Slots;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.outlet.TargetRefused;
 import dev.lockstep.sync.internal.rdb.ModuleData;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.SnapshotFile;
+import dev.lockstep.sync.internal.spool.StreamStart;
 import dev.lockstep.sync.internal.trouble.Obstacle;
 import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.topology.SlotRange;
+import dev.lockstep.topology.internal.KeySlot;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.BitSet;
@@ -39,10 +43,41 @@ final class FullCopy {
     }
 
     /**
+     * Checks that the snapshot may replace the target's keys, and records in the target that a new full copy has begun.
+     *
+     * @param remembered null if the target has no record of the shard
+     */
+    void begin(@Nullable ShardRecord remembered, ShardMemory memory, Doubts doubts)
+            throws IOException, Setback, InterruptedException {
+        if (!new LossGuard(way).check(remembered, generation)) {
+            checkSourceHasKeys();
+        }
+        way.evictions().begin();
+        StreamStart origin = generation.origin();
+        ShardRecord begun = new ShardRecord(
+                way.lane(),
+                context.newCopyId(),
+                ShardRecord.Phase.COPY,
+                origin.history(),
+                origin.offset(),
+                0,
+                0,
+                0,
+                generation.id(),
+                SlotRange.of(way.slots().get()));
+        way.store().watch(begun).write();
+        memory.write(begun);
+        doubts.forgetAll();
+        DoubtStore former = way.doubtStore();
+        former.forget(former.read());
+        way.replicated().await(context::now);
+    }
+
+    /**
      * A source without a key is more often the wrong one, or one that has lost its data, than one that has nothing: it does not
      * take away what the target has, unless that was wanted.
      */
-    void checkSourceHasKeys() throws IOException, Setback, InterruptedException {
+    private void checkSourceHasKeys() throws IOException, Setback, InterruptedException {
         SnapshotFile snapshot = generation.snapshot();
         if (context.replacesByNothing() || snapshot == null) {
             return;
@@ -94,7 +129,7 @@ final class FullCopy {
                 way.sweep().allBut(present);
             }
         }
-        context.libraries().copied(way.lane(), seen.libraries, way.outlets().replies(context.patience()));
+        context.libraries().copied(way.lane(), seen.libraries, way.outlets().replies());
         // A replica's stream does not say which database is selected where it begins; its snapshot does.
         int database = (int) Math.max(0, copy.facts().number("repl-stream-db", 0));
         memory.writeSafely(record.copiedTo(0)
@@ -139,7 +174,7 @@ final class FullCopy {
         @Override
         public boolean present(int database, ByteBuffer key) {
             // What is left of a slot that the shard does not own is none of its data.
-            boolean isTaken = taken == null || taken.get(Slots.of(key));
+            boolean isTaken = taken == null || taken.get(KeySlot.of(key));
             if (isTaken && present != null) {
                 present.add(database, key);
             }

@@ -1,26 +1,20 @@
 package dev.lockstep.sync.internal.shard;
 
-import dev.lockstep.sync.internal.apply.DoubtStore;
 import dev.lockstep.sync.internal.apply.Doubts;
 import dev.lockstep.sync.internal.custody.Custody;
 import dev.lockstep.sync.internal.custody.SlotTakeover;
-import dev.lockstep.sync.internal.key.Slots;
+import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.outlet.CopyContext;
-import dev.lockstep.sync.internal.outlet.Evictions;
-import dev.lockstep.sync.internal.outlet.Notes;
 import dev.lockstep.sync.internal.outlet.Outlets;
-import dev.lockstep.sync.internal.outlet.Replicated;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.sync.internal.source.SourceReader;
 import dev.lockstep.sync.internal.spool.Generation;
-import dev.lockstep.sync.internal.spool.StreamStart;
 import dev.lockstep.sync.internal.trouble.Divergence;
 import dev.lockstep.sync.internal.trouble.Obstacle;
 import dev.lockstep.sync.internal.trouble.Setback;
 import dev.lockstep.sync.internal.trouble.SourceMoved;
-import dev.lockstep.topology.SlotRange;
 import java.io.IOException;
 import java.util.BitSet;
 import java.util.Map;
@@ -181,18 +175,8 @@ public final class ShardCopy implements Runnable {
     private void runOnce() throws Setback, InterruptedException, IOException {
         try (Outlets outlets = context.connect();
                 SourceNodes nodes = sharding == null ? null : sharding.nodes().get()) {
-            TargetStore store = new TargetStore(outlets, context.patience());
-            ShardWay way = new ShardWay(
-                    lane,
-                    source,
-                    reader,
-                    context,
-                    outlets,
-                    store,
-                    Replicated.by(outlets, context),
-                    new Evictions(outlets, new Notes(store, lane), context.patience()),
-                    this::bits,
-                    progress);
+            ShardWay way = ShardWay.open(lane, source, reader, context, outlets, this::bits, progress);
+            TargetStore store = way.store();
             ShardRecord record = store.record(lane);
             if (record != null && diverged.get() != null) {
                 giveUp(store, record);
@@ -270,17 +254,7 @@ public final class ShardCopy implements Runnable {
             if (owning != null) {
                 owning.checkRest();
             }
-            if (!new LossGuard(way).check(remembered, generation)) {
-                full.checkSourceHasKeys();
-            }
-            way.evictions().begin();
-            ShardRecord begun = begin(generation);
-            store.watch(begun).write();
-            memory.write(begun);
-            doubts.forgetAll();
-            DoubtStore former = way.doubtStore();
-            former.forget(former.read());
-            way.replicated().await(context::now);
+            full.begin(remembered, memory, doubts);
         }
         source.use(generation);
         if (atGate != null) {
@@ -302,23 +276,8 @@ public final class ShardCopy implements Runnable {
         }
     }
 
-    private ShardRecord begin(Generation generation) {
-        StreamStart origin = generation.origin();
-        return new ShardRecord(
-                lane,
-                context.newCopyId(),
-                ShardRecord.Phase.COPY,
-                origin.history(),
-                origin.offset(),
-                0,
-                0,
-                0,
-                generation.id(),
-                SlotRange.of(bits()));
-    }
-
     /** The slots that are the lane's now; all if the source has none. */
     private BitSet bits() {
-        return sharding == null ? Slots.all() : sharding.custody().slots(lane);
+        return sharding == null ? SlotSets.all() : sharding.custody().slots(lane);
     }
 }

@@ -39,9 +39,24 @@ record ShardWay(
         Supplier<BitSet> slots,
         CopyProgress progress) {
 
+    static ShardWay open(
+            int lane,
+            Inlet source,
+            SourceReader reader,
+            CopyContext context,
+            Outlets outlets,
+            Supplier<BitSet> slots,
+            CopyProgress progress)
+            throws Setback, InterruptedException {
+        TargetStore store = new TargetStore(outlets);
+        Replicated replicated = Replicated.by(outlets, context);
+        Evictions evictions = new Evictions(outlets, new Notes(store, lane));
+        return new ShardWay(lane, source, reader, context, outlets, store, replicated, evictions, slots, progress);
+    }
+
     /** Over what is the shard's now. */
     Sweep sweep() {
-        return new Sweep(outlets, slots.get(), context.selection(), context.patience());
+        return new Sweep(outlets, slots.get(), context.selection());
     }
 
     Notes notes() {

@@ -8,6 +8,7 @@ import dev.lockstep.sync.internal.apply.ForeignCommands;
 import dev.lockstep.sync.internal.apply.Mending;
 import dev.lockstep.sync.internal.apply.Planner;
 import dev.lockstep.sync.internal.apply.StreamCopy;
+import dev.lockstep.sync.internal.apply.TransactionSender;
 import dev.lockstep.sync.internal.command.CommandStream;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.DurableFrontier;
@@ -75,20 +76,14 @@ final class StreamFollower {
         CatchUp pace = new CatchUp(memory, planner, doubts, way, generation);
         StreamCopy copy = new StreamCopy(
                 new CommandStream(generation.stream(), record.offset(), record.database(), CommandStream.MAX_BULK),
+                record,
                 planner,
-                new CrossSlots(
-                        way.outlets(), way.slots(), context.selection(), context.patience(), context.libraries()),
-                queue,
-                new StreamCopy.Way(
-                        way.outlets(),
-                        record,
-                        doubts,
-                        keptDoubts,
-                        owner::diverged,
-                        new StreamCopy.Watched(
-                                pace,
-                                gate == null ? null : gate.gate(),
-                                new ForeignCommands(way.reader(), context.leftOut()))));
+                new CrossSlots(way.outlets(), way.slots(), context.selection(), context.libraries()),
+                new TransactionSender(queue, way.outlets(), record, doubts, keptDoubts, owner::diverged),
+                doubts,
+                pace,
+                gate == null ? null : gate.gate(),
+                new ForeignCommands(way.reader(), context.leftOut()));
         if (gate != null) {
             gate.streams(copy, planner, pace);
         }

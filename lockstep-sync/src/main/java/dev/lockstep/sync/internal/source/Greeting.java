@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.source;
 
 import dev.lockstep.sync.internal.command.Words;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
+import dev.lockstep.topology.internal.InfoText;
 import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -13,7 +14,7 @@ final class Greeting {
      * nothing, as we do, holds up CLUSTER SETSLOT. But who does not take a snapshot without a known length is sent the server's own
      * file, in its own form. */
 
-    private static final Pattern VALKEY = Pattern.compile("(?m)^valkey_version:(\\d+)\\.");
+    private static final Pattern MAJOR = Pattern.compile("(\\d+)\\.");
     private static final int FIRST_THAT_CHOOSES = 9;
 
     private static final Words WITHOUT_LENGTH = Words.of("REPLCONF", "capa", "eof", "capa", "psync2");
@@ -23,13 +24,12 @@ final class Greeting {
 
     private Greeting() {}
 
-    /** @param info the server's INFO */
-    static List<Words> of(String info) {
-        Matcher version = VALKEY.matcher(info);
-        if (!version.find() || Integer.parseInt(version.group(1)) < FIRST_THAT_CHOOSES) {
+    static List<Words> of(InfoText info) {
+        Matcher version = MAJOR.matcher(String.valueOf(info.field("valkey_version")));
+        if (!version.lookingAt() || Integer.parseInt(version.group(1)) < FIRST_THAT_CHOOSES) {
             return List.of(WITHOUT_LENGTH);
         }
-        return info.contains("server_mode:cluster") || info.contains("redis_mode:cluster")
+        return "cluster".equals(info.field("server_mode")) || "cluster".equals(info.field("redis_mode"))
                 ? List.of(WITH_LENGTH)
                 : List.of(WITHOUT_LENGTH, VERSION);
     }

@@ -24,7 +24,7 @@ final class PsyncRefusal {
     }
 
     /** The server's own words, and what they ask for. */
-    static String explain(NodeAddress node, String answer) {
+    static String explain(NodeAddress node, String answer, boolean connected) {
         String kind = answer.split(" ", 2)[0].toUpperCase(Locale.ROOT);
         String meaning = switch (kind) {
             case "NOAUTH", "WRONGPASS" -> "it does not accept the user and password; correct those of the URI";
@@ -38,7 +38,7 @@ final class PsyncRefusal {
                         : "";
         };
         return meaning.isEmpty()
-                ? answer.startsWith("no ") ? answer : node + " refuses: " + answer
+                ? connected ? node + " refuses: " + answer : answer
                 : node + ": " + meaning + ". It says: " + answer;
     }
 }

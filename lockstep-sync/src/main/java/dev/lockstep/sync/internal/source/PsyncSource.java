@@ -187,7 +187,7 @@ public final class PsyncSource implements AutoCloseable {
         connection = next;
         opener.open(loop, node, settings.name(), next).whenComplete((link, failure) -> {
             if (failure != null) {
-                next.refused(Setback.causes(failure));
+                next.refused(Setback.causes(failure), false);
             } else {
                 next.opened(link);
             }

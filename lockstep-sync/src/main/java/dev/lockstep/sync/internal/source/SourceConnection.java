@@ -12,6 +12,7 @@ import dev.lockstep.sync.internal.trouble.Obstacle;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
+import dev.lockstep.topology.internal.InfoText;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.EventLoop;
 import java.io.IOException;
@@ -122,8 +123,8 @@ final class SourceConnection implements Link.Fate, PsyncDecoder.Intake {
     /** See {@link Greeting} for why it depends on the server. */
     private void capabilities() {
         link().ask(Words.of("INFO"), reply -> {
-            String info = String.valueOf(Replies.text(reply));
-            saveFailed = info.contains("rdb_last_bgsave_status:err");
+            InfoText info = Replies.info(reply);
+            saveFailed = "err".equals(info.field("rdb_last_bgsave_status"));
             greet(Greeting.of(info));
         });
     }
@@ -314,10 +315,15 @@ final class SourceConnection implements Link.Fate, PsyncDecoder.Intake {
 
     @Override
     public void refused(String answer) {
+        refused(answer, true);
+    }
+
+    /** @param connected false if the connection could not be made; {@code answer} then names the node already */
+    void refused(String answer, boolean connected) {
         if (isOver()) {
             return;
         }
-        String why = PsyncRefusal.explain(node, answer);
+        String why = PsyncRefusal.explain(node, answer, connected);
         if (PsyncRefusal.isFinal(answer)) {
             owner.stop(why);
         } else {

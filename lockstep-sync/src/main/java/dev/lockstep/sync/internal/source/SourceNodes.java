@@ -1,5 +1,7 @@
 package dev.lockstep.sync.internal.source;
 
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
 import dev.lockstep.sync.internal.command.Words;
 import dev.lockstep.sync.internal.server.ExpiryTimes;
 import dev.lockstep.sync.internal.server.Link;
@@ -15,7 +17,6 @@ import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.TopologyWatcher;
-import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -30,7 +31,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class SourceNodes implements AutoCloseable {
 
-    private static final byte[] EXISTS = "EXISTS".getBytes(StandardCharsets.US_ASCII);
+    private static final byte[] EXISTS = ascii("EXISTS");
 
     /** What a primary said of the slots, and up to where it had written then. */
     public record Seen(SlotView slots, Position position) {}

@@ -1,22 +1,23 @@
 package dev.lockstep.sync.internal.source;
 
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
 import dev.lockstep.sync.internal.command.Words;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.server.ExpiryTimes;
+import dev.lockstep.sync.internal.server.Keyspace;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.Divergence;
 import dev.lockstep.sync.internal.trouble.Obstacle;
 import dev.lockstep.sync.internal.trouble.Setback;
 import dev.lockstep.topology.Position;
+import dev.lockstep.topology.internal.InfoText;
 import java.nio.ByteBuffer;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,8 +30,6 @@ public final class SourceReader implements AutoCloseable {
 
     private static final long MOST_BYTES = 64L << 20;
     private static final long TOGETHER_BYTES = 32L << 20;
-    private static final Pattern RUN_ID = Pattern.compile("run_id:(\\w+)");
-    private static final Pattern KEYS = Pattern.compile(":keys=(\\d+)");
 
     /**
      * A value.
@@ -122,10 +121,6 @@ public final class SourceReader implements AutoCloseable {
                 && many.elements().stream().allMatch(value -> value instanceof Reply.Nil);
     }
 
-    private static byte[] ascii(String text) {
-        return text.getBytes(StandardCharsets.US_ASCII);
-    }
-
     private static Words command(String name, DatabaseKey key) {
         return Words.of(ascii(name), key.bytes());
     }
@@ -148,9 +143,7 @@ public final class SourceReader implements AutoCloseable {
         List<DatabaseKey> some = new ArrayList<>();
         long sum = 0;
         for (int i = 0; i < keys.size(); i++) {
-            long size = node.await(sizes.get(i), Words.of("MEMORY", "USAGE")) instanceof Reply.Count bytes
-                    ? bytes.value()
-                    : 0;
+            long size = Replies.number(node.await(sizes.get(i), Words.of("MEMORY", "USAGE")), 0);
             if (size > MOST_BYTES) {
                 throw new Divergence("the " + keys.get(i) + " has " + size + " bytes, more than the " + MOST_BYTES
                         + " up to which a key is copied by itself");
@@ -180,19 +173,14 @@ public final class SourceReader implements AutoCloseable {
 
     /** The id of the primary's process, which is new at each start; null if the server does not tell it. */
     public @Nullable String runId() throws Setback, InterruptedException {
-        Matcher id = RUN_ID.matcher(String.valueOf(Replies.text(ask(Words.of("INFO", "server")))));
-        return id.find() ? id.group(1) : null;
+        String id = Replies.info(ask(Words.of("INFO", "server"))).field("run_id");
+        return id == null || id.isEmpty() ? null : id;
     }
 
     /** How many keys the shard has now, in all databases. */
     public long keys() throws Setback, InterruptedException {
-        String keyspace = String.valueOf(Replies.text(nodes.of(shard).ask(Words.of("INFO", "keyspace"))));
-        Matcher counts = KEYS.matcher(keyspace);
-        long sum = 0;
-        while (counts.find()) {
-            sum += Long.parseLong(counts.group(1));
-        }
-        return sum;
+        InfoText info = Replies.info(nodes.of(shard).ask(Words.of("INFO", "keyspace")));
+        return Keyspace.of(info).stream().mapToLong(Keyspace::keys).sum();
     }
 
     private static Value value(DatabaseKey key, Reply reply, ExpiryTimes expiries) throws Setback {

@@ -23,7 +23,7 @@ public final class Generation {
     private final Path folder;
     private final StreamLog stream;
     private final @Nullable SnapshotFile snapshot;
-    private final Spool.Files files;
+    private final Spool.Shared shared;
 
     private volatile SpoolRecord record;
     private final ArrivalTimes arrivals = new ArrivalTimes();
@@ -31,36 +31,36 @@ public final class Generation {
     private boolean discarded;
 
     private Generation(
-            Path folder, SpoolRecord record, @Nullable SnapshotFile snapshot, StreamLog stream, Spool.Files files) {
+            Path folder, SpoolRecord record, @Nullable SnapshotFile snapshot, StreamLog stream, Spool.Shared shared) {
         this.folder = folder;
         this.record = record;
         this.snapshot = snapshot;
         this.stream = stream;
-        this.files = files;
+        this.shared = shared;
     }
 
     /** One that begins now, with a snapshot of that position or without. */
-    static Generation begin(Path folder, StreamStart origin, boolean withSnapshot, Spool.Files files)
+    static Generation begin(Path folder, StreamStart origin, boolean withSnapshot, Spool.Shared shared)
             throws IOException {
         Files.createDirectories(folder);
-        StreamLog stream = StreamLog.begin(folder, origin.offset(), files.segmentBytes(), files.space());
-        SnapshotFile snapshot = withSnapshot ? SnapshotFile.begin(folder.resolve(SNAPSHOT), files.space()) : null;
+        StreamLog stream = StreamLog.begin(folder, origin.offset(), shared.segmentBytes(), shared.space());
+        SnapshotFile snapshot = withSnapshot ? SnapshotFile.begin(folder.resolve(SNAPSHOT), shared.space()) : null;
         SpoolRecord record = SpoolRecord.begun(origin, withSnapshot ? SpoolRecord.ARRIVING : SpoolRecord.NONE);
         record.write(folder);
-        return new Generation(folder, record, snapshot, stream, files);
+        return new Generation(folder, record, snapshot, stream, shared);
     }
 
     /** What is sound of the one in this folder. */
-    static Generation reopen(Path folder, Spool.Files files) throws IOException {
+    static Generation reopen(Path folder, Spool.Shared shared) throws IOException {
         SpoolRecord record = SpoolRecord.read(folder);
         if (record.snapshot() == SpoolRecord.ARRIVING) {
             throw new IOException("its snapshot had not arrived as a whole");
         }
-        StreamLog stream = StreamLog.reopen(folder, files.segmentBytes(), files.space());
+        StreamLog stream = StreamLog.reopen(folder, shared.segmentBytes(), shared.space());
         SnapshotFile snapshot = record.snapshot() == SpoolRecord.NONE
                 ? null
-                : SnapshotFile.reopen(folder.resolve(SNAPSHOT), files.space(), record.snapshot());
-        return new Generation(folder, record, snapshot, stream, files);
+                : SnapshotFile.reopen(folder.resolve(SNAPSHOT), shared.space(), record.snapshot());
+        return new Generation(folder, record, snapshot, stream, shared);
     }
 
     /** Where its stream begins: the position of its snapshot, if it has one. Of the stream less may be kept. */
@@ -166,7 +166,7 @@ public final class Generation {
             throw new IllegalStateException("This stream began without a snapshot");
         }
         arrived.complete();
-        files.housekeeping().execute(() -> {
+        shared.housekeeping().execute(() -> {
             if (record.snapshot() != SpoolRecord.ARRIVING) {
                 return; // the target has it already
             }
@@ -197,7 +197,7 @@ public final class Generation {
      */
     public void release(long offset) throws IOException {
         arrivals.release(offset);
-        stream.release(files.space().hasRoom() ? offset - files.segmentBytes() : offset);
+        stream.release(shared.space().hasRoom() ? offset - shared.segmentBytes() : offset);
     }
 
     private void replace(SpoolRecord next) throws IOException {
@@ -220,7 +220,7 @@ public final class Generation {
         if (snapshot != null) {
             snapshot.abandon(why);
         }
-        files.housekeeping().execute(() -> {
+        shared.housekeeping().execute(() -> {
             try {
                 if (snapshot != null) {
                     snapshot.delete();

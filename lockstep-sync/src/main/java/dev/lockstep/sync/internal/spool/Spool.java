@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
@@ -46,7 +47,7 @@ public final class Spool implements AutoCloseable {
     private static final Set<Path> HELD = ConcurrentHashMap.newKeySet();
 
     private final Path folder;
-    private final Files files;
+    private final Shared shared;
     private final ExecutorService housekeeping;
     private final FileChannel lock;
     private final List<String> findings = new ArrayList<>();
@@ -58,7 +59,7 @@ public final class Spool implements AutoCloseable {
     private volatile @Nullable Generation current;
 
     /** What the generations of a spool share. */
-    record Files(SpoolSpace space, int segmentBytes, Executor housekeeping) {}
+    record Shared(SpoolSpace space, int segmentBytes, Executor housekeeping) {}
 
     private Spool(Path folder, SpoolLimits limits, FileChannel lock) {
         this.folder = folder;
@@ -68,7 +69,7 @@ public final class Spool implements AutoCloseable {
             thread.setDaemon(true);
             return thread;
         });
-        this.files = new Files(new SpoolSpace(limits.bytes()), limits.segmentBytes(), this::later);
+        this.shared = new Shared(new SpoolSpace(limits.bytes()), limits.segmentBytes(), this::later);
     }
 
     /**
@@ -78,7 +79,7 @@ public final class Spool implements AutoCloseable {
      */
     public static Spool open(Path folder, SpoolLimits limits) {
         try {
-            java.nio.file.Files.createDirectories(folder);
+            Files.createDirectories(folder);
             Path real = folder.toRealPath();
             Spool spool = new Spool(real, limits, lock(real));
             try {
@@ -134,7 +135,7 @@ public final class Spool implements AutoCloseable {
 
     private void recover() throws IOException {
         List<Path> folders;
-        try (Stream<Path> all = java.nio.file.Files.list(folder)) {
+        try (Stream<Path> all = Files.list(folder)) {
             folders = all.filter(path -> path.getFileName().toString().matches(FOLDER + "\\d{6}"))
                     .sorted(Comparator.<Path>naturalOrder().reversed())
                     .toList();
@@ -144,15 +145,15 @@ public final class Spool implements AutoCloseable {
                 number = Integer.parseInt(candidate.getFileName().toString().substring(FOLDER.length()));
             }
             if (current == null) {
-                long before = files.space().used();
+                long before = shared.space().used();
                 try {
-                    Generation found = Generation.reopen(candidate, files);
+                    Generation found = Generation.reopen(candidate, shared);
                     current = found;
                     opened.add(found);
                     findings.addAll(found.findings());
                     continue;
                 } catch (IOException e) {
-                    files.space().give(files.space().used() - before);
+                    shared.space().give(shared.space().used() - before);
                     findings.add(candidate.getFileName() + " was given up: " + e.getMessage());
                 }
             }
@@ -162,9 +163,9 @@ public final class Spool implements AutoCloseable {
 
     /** Removes a folder and the files in it. */
     public static void remove(Path folder) throws IOException {
-        try (Stream<Path> all = java.nio.file.Files.walk(folder)) {
+        try (Stream<Path> all = Files.walk(folder)) {
             for (Path path : all.sorted(Comparator.reverseOrder()).toList()) {
-                java.nio.file.Files.deleteIfExists(path);
+                Files.deleteIfExists(path);
             }
         }
     }
@@ -181,17 +182,17 @@ public final class Spool implements AutoCloseable {
 
     /** How many bytes all files take. */
     public long used() {
-        return files.space().used();
+        return shared.space().used();
     }
 
     /** How many they may take. */
     long limit() {
-        return files.space().limit();
+        return shared.space().limit();
     }
 
     /** Whether it is worth while to receive again after it was full: an eighth of it is free. */
     public boolean hasRoom() {
-        return files.space().hasRoom();
+        return shared.space().hasRoom();
     }
 
     /** Begins a generation with a snapshot of this position. */
@@ -212,7 +213,7 @@ public final class Spool implements AutoCloseable {
         }
         number++;
         Generation next =
-                Generation.begin(folder.resolve(String.format("%s%06d", FOLDER, number)), origin, withSnapshot, files);
+                Generation.begin(folder.resolve(String.format("%s%06d", FOLDER, number)), origin, withSnapshot, shared);
         opened.add(next);
         current = next;
         return next;

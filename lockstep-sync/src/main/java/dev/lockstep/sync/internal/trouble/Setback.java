@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.trouble;
 
+import dev.lockstep.topology.internal.Causes;
 import java.util.concurrent.ExecutionException;
 
 /** Something that time may mend, such as a failover: what is under way ends, and is begun again from the target's word. */
@@ -18,7 +19,7 @@ public final class Setback extends Exception {
     /** What an exception and its causes say, for people. */
     public static String causes(Throwable e) {
         StringBuilder text = new StringBuilder();
-        for (Throwable cause = e; cause != null; cause = cause.getCause()) {
+        for (Throwable cause : Causes.of(e)) {
             String message = cause.getMessage() == null ? cause.getClass().getSimpleName() : cause.getMessage();
             if (text.indexOf(message) < 0) {
                 text.append(text.isEmpty() ? "" : ": ").append(message);

@@ -7,7 +7,7 @@ import dev.lockstep.sync.internal.command.ExpectedReply;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.command.Words;
 import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.outlet.Checkpoint;
+import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.Divergence;
 import java.nio.charset.StandardCharsets;
@@ -49,9 +49,10 @@ class DoubtsTest {
 
     @Test
     void whatTheCopyKeepsForItselfIsNeverInDoubt() {
-        doubts.told(
-                new TargetCommand(0, Words.of("SUNIONSTORE", "d", Checkpoint.key(0) + ":copy:2"), ExpectedReply.ANY),
-                "why");
+        doubts.report(
+                new TargetCommand(
+                        0, Words.of("SUNIONSTORE", "d", OwnKeys.checkpoints(0) + ":copy:2"), ExpectedReply.ANY),
+                new TargetCommand.Mismatch("why"));
         doubts.take();
         assertThat(doubts.first(10)).containsExactly(key(0, "d"));
     }
@@ -61,14 +62,14 @@ class DoubtsTest {
         TargetCommand expiry =
                 new TargetCommand(0, Words.of("HPEXPIREAT h 7 FIELDS 2 f g".split(" ")), ExpectedReply.ALL_POSITIVE);
         Reply answer = new Reply.Many(List.of(new Reply.Count(-2), new Reply.Count(1)));
-        String why = Objects.requireNonNull(expiry.objection(answer));
-        doubts.told(expiry, why);
+        TargetCommand.Mismatch why = Objects.requireNonNull(expiry.mismatch(answer));
+        doubts.report(expiry, why);
         doubts.take();
         assertThat(doubts.fields(key(0, "h"))).hasSize(2);
-        doubts.told(expiry, "WRONGTYPE");
+        doubts.report(expiry, new TargetCommand.Mismatch("WRONGTYPE"));
         doubts.take();
         assertThat(doubts.fields(key(0, "h"))).as("all of it").isNull();
-        doubts.told(expiry, why);
+        doubts.report(expiry, why);
         doubts.take();
         assertThat(doubts.fields(key(0, "h"))).as("still all of it").isNull();
         doubts.mended(key(0, "h"));

@@ -7,10 +7,8 @@ import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.command.TargetShape;
 import dev.lockstep.sync.internal.command.Unit;
 import dev.lockstep.sync.internal.command.Words;
-import dev.lockstep.sync.internal.outlet.Checkpoint;
+import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.outlet.ExpiryGrace;
-import dev.lockstep.sync.internal.outlet.Ownership;
-import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.spool.ArrivalTimes;
 import dev.lockstep.sync.internal.trouble.Obstacle;
@@ -59,7 +57,7 @@ class PlannerTest {
 
     @Test
     void whatAnotherCopyKeepsInTheSourceIsNotCopied() {
-        String own = Checkpoint.key(0);
+        String own = OwnKeys.checkpoints(0);
         assertThat(plan(planner(ONE), unit(0, Words.of("HSET", own, "1", "7:9")))
                         .steps())
                 .isEmpty();
@@ -94,7 +92,7 @@ class PlannerTest {
         Plan plan = plan(planner(ONE), unit(0, Words.of("SWAPDB", "0", "2")));
         assertThat(texts(plan, 0).get(0)).isEqualTo("0 SWAPDB 0");
         assertThat(texts(plan, 0))
-                .contains("2 MOVE " + TargetStore.RECORDS, "2 MOVE " + Ownership.KEY, "2 MOVE " + Checkpoint.key(0))
+                .contains("2 MOVE " + OwnKeys.RECORDS, "2 MOVE " + OwnKeys.OWNER, "2 MOVE " + OwnKeys.checkpoints(0))
                 .hasSize(7);
         assertThat(texts(plan(planner(ONE), unit(0, Words.of("SWAPDB", "1", "2"))), 0))
                 .hasSize(1);

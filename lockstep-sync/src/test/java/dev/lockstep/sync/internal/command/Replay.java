@@ -27,9 +27,6 @@ final class Replay implements AutoCloseable {
     /** By how much later everything is to expire. */
     long grace;
 
-    /** Whether everything that is said to be repeatable is repeated. */
-    boolean repeating;
-
     /** The commands that there were. */
     final Set<ReplicatedCommand> commands = EnumSet.noneOf(ReplicatedCommand.class);
 
@@ -96,9 +93,6 @@ final class Replay implements AutoCloseable {
         boolean lacksField = reply instanceof List<?> elements && elements.contains(-2L);
         if (!isExpected(command, reply) && !lacksField) {
             throw new AssertionError(CommandText.text(command.words()) + " is answered " + reply);
-        }
-        if (repeating && command.isRepeatable()) {
-            ok(command.slot(), command.words());
         }
     }
 

@@ -124,23 +124,6 @@ class ReplicationStreamIT {
         }
     }
 
-    @Test
-    void what_is_said_to_be_repeatable_may_be_repeated() {
-        try (LocalDeployment source = LocalRedis.standalone().start();
-                LocalDeployment target = LocalRedis.standalone().start();
-                Replay replay = toOne(target);
-                StreamTap tap = new StreamTap(source.primary().port());
-                ClientCommands clients = new ClientCommands(source.primary().port())) {
-            replay.repeating = true;
-            clients.run(ClientCommands.ONE_DATABASE);
-            clients.run(ClientCommands.SEVERAL_DATABASES);
-
-            replay(tap, source, replay);
-
-            assertEqual(source, target, 16);
-        }
-    }
-
     private static Replay toOne(LocalDeployment target) {
         int port = target.primary().port();
         return new Replay(new TargetShape(false, 16), List.of(port), slot -> port);

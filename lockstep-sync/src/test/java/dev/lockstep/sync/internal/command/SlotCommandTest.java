@@ -10,7 +10,7 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** What is known of a command besides its keys: its expiry, what its reply tells, and whether it may be repeated. */
+/** What is known of a command besides its keys: its expiry, and what its reply shows. */
 class SlotCommandTest {
 
     private static SlotCommand command(String text) {
@@ -125,34 +125,6 @@ class SlotCommandTest {
         ExpectedReply persist = command("HPERSIST k FIELDS 2 f g").reply();
         assertThat(persist.allowsArray(2, 1)).isTrue();
         assertThat(persist.allowsArray(2, 0)).isFalse();
-    }
-
-    @ParameterizedTest
-    @CsvSource(textBlock = """
-            SET k v NX, true
-            MSETNX a 1 b 2, true
-            DEL a b, true
-            COPY a b, true
-            INCR k, false
-            RPUSH k a, false
-            RPOPLPUSH a b, false
-            RENAME a b, false
-            XADD k 1-1 f v, false
-            BITFIELD k SET u8 0 1, true
-            BITFIELD k INCRBY u8 0 1, false
-            ZADD k 1 a, true
-            ZADD k INCR 1 a, false
-            ZUNIONSTORE d 2 a b, true
-            ZUNIONSTORE d 2 a d, false
-            BITOP NOT d a, true
-            BITOP NOT d d, false
-            SORT a LIMIT 1 1 STORE a, false
-            SUNIONSTORE d d a, true
-            XCLAIM k g c 0 1-1 TIME 5 RETRYCOUNT 1 FORCE JUSTID, true
-            XCLAIM k g c 0 1-1, false
-            """)
-    void whether_it_may_be_repeated(String sent, boolean repeatable) {
-        assertThat(command(sent).isRepeatable()).isEqualTo(repeatable);
     }
 
     @ParameterizedTest

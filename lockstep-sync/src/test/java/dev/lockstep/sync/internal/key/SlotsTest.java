@@ -2,13 +2,14 @@ package dev.lockstep.sync.internal.key;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.lockstep.topology.internal.KeySlot;
 import java.nio.charset.StandardCharsets;
 import org.junit.jupiter.api.Test;
 
 class SlotsTest {
 
     private static int slot(String key) {
-        return Slots.of(key.getBytes(StandardCharsets.UTF_8));
+        return KeySlot.of(key.getBytes(StandardCharsets.UTF_8));
     }
 
     @Test
@@ -23,7 +24,7 @@ class SlotsTest {
 
     @Test
     void everySlotHasATagOfItsOwn() {
-        for (int slot = 0; slot < Slots.COUNT; slot++) {
+        for (int slot = 0; slot < KeySlot.COUNT; slot++) {
             assertThat(slot("lockstep:ck:{" + SlotTags.of(slot) + "}")).isEqualTo(slot);
             assertThat(SlotTags.of(slot).length()).isLessThanOrEqualTo(4);
         }

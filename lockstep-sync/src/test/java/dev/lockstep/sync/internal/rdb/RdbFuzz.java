@@ -2,10 +2,10 @@ package dev.lockstep.sync.internal.rdb;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.lockstep.sync.internal.key.Slots;
 import dev.lockstep.sync.internal.rdb.RdbSplitter.Item;
 import dev.lockstep.sync.internal.trouble.Obstacle;
 import dev.lockstep.sync.internal.trouble.SourceMoved;
+import dev.lockstep.topology.internal.KeySlot;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.nio.ByteBuffer;
@@ -111,7 +111,7 @@ final class RdbFuzz {
 
     private static void use(RdbSplitter splitter) {
         assertThat(splitter.key().copy().length).isEqualTo(splitter.key().length());
-        assertThat(splitter.key().slot()).isBetween(0, Slots.COUNT - 1);
+        assertThat(splitter.key().slot()).isBetween(0, KeySlot.COUNT - 1);
         splitter.value().plain(1 << 20);
         RestoreStamp stamp = RestoreStamp.of(splitter.value().type(), new RdbFormat(10));
         if (splitter.value().atHand(stamp)) {

@@ -4,10 +4,10 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.lockstep.sync.internal.key.Slots;
 import dev.lockstep.sync.internal.rdb.RdbSplitter.Item;
 import dev.lockstep.sync.internal.trouble.Obstacle;
 import dev.lockstep.sync.internal.trouble.SourceMoved;
+import dev.lockstep.topology.internal.KeySlot;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.io.IOException;
@@ -239,7 +239,7 @@ class RdbSplitterTest {
                 .end());
         assertThat(splitter.next()).isEqualTo(Item.KEY);
         assertThat(splitter.key().text()).isEqualTo("{a}b");
-        assertThat(splitter.key().slot()).isEqualTo(Slots.of("a".getBytes(UTF_8)));
+        assertThat(splitter.key().slot()).isEqualTo(KeySlot.of("a".getBytes(UTF_8)));
         assertThat(splitter.db()).isEqualTo(3);
         assertThat(splitter.expireAt()).isEqualTo(1_700_000_000_123L);
         assertThat(splitter.idleSeconds()).isEqualTo(500);

@@ -9,6 +9,7 @@ import dev.lockstep.sync.internal.spool.SpoolLimits;
 import dev.lockstep.sync.internal.trouble.Obstacle;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.InfoText;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.io.IOException;
@@ -91,7 +92,10 @@ class PsyncSourceTest {
     }
 
     private static String greeting(String info) {
-        return Greeting.of(info).stream().map(CommandText::text).toList().toString();
+        return Greeting.of(new InfoText(info)).stream()
+                .map(CommandText::text)
+                .toList()
+                .toString();
     }
 
     @Test

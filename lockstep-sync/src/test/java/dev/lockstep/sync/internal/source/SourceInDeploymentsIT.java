@@ -8,10 +8,10 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalRedisException;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.command.Words;
-import dev.lockstep.sync.internal.key.Slots;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.internal.KeySlot;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -160,7 +160,7 @@ class SourceInDeploymentsIT {
     private static String keyOf(int slot) {
         for (int i = 0; ; i++) {
             String key = "key" + i;
-            if (Slots.of(key.getBytes(java.nio.charset.StandardCharsets.UTF_8)) == slot) {
+            if (KeySlot.of(key.getBytes(java.nio.charset.StandardCharsets.UTF_8)) == slot) {
                 return key;
             }
         }

@@ -163,7 +163,7 @@ class SpoolTest {
     @Test
     void aDiscardedGenerationWritesNoRecord() throws Exception {
         Path its = folder.resolve("generation");
-        Spool.Files noHousekeeping = new Spool.Files(new SpoolSpace(100_000), 1000, task -> {});
+        Spool.Shared noHousekeeping = new Spool.Shared(new SpoolSpace(100_000), 1000, task -> {});
         Generation generation = Generation.begin(its, new StreamStart(OLD, 100, 0), false, noHousekeeping);
         generation.discard("of the test");
 
