@@ -6,7 +6,7 @@ import java.nio.ByteBuffer;
 /**
  * How far a slot of a target has come in the stream of one source shard.
  *
- * @deprecated It was never meant for others, and stays for programs that use it.
+ * @deprecated Internal; kept only for programs that already use it.
  */
 @Deprecated
 public record Checkpoint(long generation, long offset) {

@@ -3,11 +3,11 @@ package dev.lockstep.sync;
 import java.time.Duration;
 
 /**
- * The end of a cut-over. Immutable.
+ * The result of a cut-over. Immutable.
  *
- * @param done whether the target holds everything, and is no copy any more; if not, it is one as before, and the source takes
+ * @param done whether the target holds everything, and is no longer a copy; if not, it is still a copy, and the source accepts
  *     writes again
- * @param paused for how long the source had taken no writes by then
- * @param held for how much longer it takes none; zero if it is not done
+ * @param paused how long the source's writes had been paused by then
+ * @param held how much longer they stay paused; zero if the cut-over is not done
  */
 public record CutOver(boolean done, Duration paused, Duration held) {}

@@ -24,17 +24,17 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** The end of a copy while its source takes no writes: the last of it arrives, is proved, and the copy's own keys go. */
+/** Ends a copy while the source's writes are paused: applies the rest, runs the proof, and removes the copy's own keys. */
 final class CutOverRun {
-    /* Nothing that was acknowledged at the source lies beyond the offsets that were read when its writes were paused. So once
-     * the target holds that much it holds everything, and whether that is so is looked at before anything is given up.
+    /* Every write that the source acknowledged is at or below the offsets that were read after the pause began. So a target that
+     * has reached them holds everything. The proof checks that before anything is removed.
      *
-     * Of the copy's own keys the records of the source shards go first, on the replicas too: without them what is left says
-     * nothing, and whoever starts the copy again begins anew. The other way round, a process that died in between would leave
-     * records without checkpoints, and the next one would apply again what is there already.
+     * The shards' records are removed first, on the replicas too. Without them the other own keys mean nothing, and a restarted
+     * copy begins with a full copy. In the opposite order, a process that died in between would leave records without checkpoints,
+     * and the next process would apply commands twice.
      *
-     * The target may lose its data while it is compared, and after: a lane that notices that has a setback, and the signs that
-     * were written all over the target are looked at before the records go. */
+     * The target may lose its data during or after the comparison. A lane that notices this counts a setback, and the canaries are
+     * checked before the records are removed. */
 
     private static final Duration DRAIN = Duration.ofSeconds(30);
     private static final long LOOK_MILLIS = 5;
@@ -48,8 +48,8 @@ final class CutOverRun {
     private boolean forgotten;
 
     /**
-     * @param end has all lanes ended, and none begun any more
-     * @param told what is being done, for people
+     * @param end stops all lanes, and prevents new ones
+     * @param told receives a line for the user at each step
      */
     CutOverRun(ShardCopies lanes, LeaseKeeper keeper, CopyContext context, Runnable end, Consumer<String> told) {
         this.end = end;
@@ -86,7 +86,7 @@ final class CutOverRun {
         return new CutOver(true, pause.elapsed(), held);
     }
 
-    /** A primary of the target that is lost from now on has a successor that holds all this. */
+    /** Waits for the target's replicas, so that a failover from now on loses nothing. */
     private void awaitReplicas() throws InterruptedException {
         try (Outlets outlets = context.connect()) {
             Replicated.by(outlets, context).await(context::now);
@@ -98,7 +98,7 @@ final class CutOverRun {
         }
     }
 
-    /** What a lane tells of itself stays as it was while it has no target. */
+    /** A lane's progress does not change while it has lost the target, so only its setbacks show that. */
     private void checkUndisturbed(long setbacks) {
         if (lanes.setbacks() != setbacks) {
             throw new SyncException(
@@ -127,7 +127,7 @@ final class CutOverRun {
         }
     }
 
-    /** What the target lacks, for people; null if it has everything. */
+    /** What the target lacks, as text for the user; null if it has everything. */
     private @Nullable String missing(List<SourcePause.Stand> stands) {
         List<SyncProgress.Lane> now = lanes.progress();
         for (SourcePause.Stand stand : stands) {
@@ -171,14 +171,14 @@ final class CutOverRun {
             Replies records = outlets.records().replies();
             if (!forgotten) {
                 checkRemembered(stands, outlets, records);
-            } else if (!proof.holds()) { // what would show that the target was emptied meanwhile may be gone
+            } else if (!proof.holds()) { // the canaries, which would show a flush of the target, may be gone
                 throw emptied();
             }
             forgotten = true;
             records.ask(Words.of("DEL", OwnKeys.RECORDS));
             replicated.await(context::now);
             removeOthers(outlets, records);
-            keeper.rest(); // or else it would miss what goes now
+            keeper.rest(); // or it would take the missing lease for a loss
             records.ask(Words.of("DEL", OwnKeys.OWNER, OwnKeys.EPOCH));
             replicated.await(context::now);
         }
@@ -210,7 +210,7 @@ final class CutOverRun {
                         + " data; expected all that the copy has written there. The source takes writes again; start the copy again");
     }
 
-    /** All but the records and the ownership. What a computation keeps in the target does not outlast its transaction. */
+    /** Removes all own keys except the records, the lease and the epoch. Temporary keys do not outlast their transaction. */
     private void removeOthers(Outlets outlets, Replies records) throws Setback, InterruptedException {
         List<CompletableFuture<Reply>> gone = new ArrayList<>();
         gone.add(records.send(Words.of("UNLINK", OwnKeys.DOUBTS)));

@@ -10,8 +10,8 @@ import org.jspecify.annotations.Nullable;
  * @param sources the primaries of the source
  * @param targets the primaries of the target, first that of slot 0
  * @param sharded whether the target is a Redis Cluster
- * @param held what the target remembers of a copy
- * @param owner who copies to the target now; null if nobody does
+ * @param held the target's record of a copy
+ * @param owner the process that copies to the target now; null if there is none
  * @param writtenPerSecond how many bytes the source writes; -1 if that is not known
  */
 record DeploymentFacts(
@@ -23,11 +23,11 @@ record DeploymentFacts(
         long writtenPerSecond) {
 
     /**
-     * What the target remembers.
+     * What the target has of an earlier copy.
      *
      * @param copy whether it holds a copy
-     * @param selection of what
-     * @param ownKeys how many keys whoever copied has left in slot 0
+     * @param selection the keys of that copy
+     * @param ownKeys how many own keys a copy has left in slot 0
      */
     record Held(boolean copy, @Nullable String selection, long ownKeys) {
         static final Held NOTHING = new Held(false, null, 0);

@@ -1,11 +1,11 @@
 package dev.lockstep.sync;
 
-/** What is done with the keys that a target has when a copy into it begins anew. A copy that is gone on with knows its own. */
+/** What a new copy does with the keys that the target already has. A copy that resumes knows its own keys. */
 public enum Existing {
-    /** Those that the source has are replaced, and the others removed, each for itself, once the snapshot is carried over. */
+    /** Keys that the source has are replaced. The others are removed one by one after the snapshot is copied. */
     REPLACE,
     /** If there are any, the copy does not begin. */
     FAIL,
-    /** All databases of the target are emptied before the copy begins, what the copy leaves out included. */
+    /** All databases of the target are flushed before the copy begins, including the keys that the copy leaves out. */
     WIPE
 }

@@ -3,7 +3,7 @@ package dev.lockstep.sync;
 /**
  * A pattern of keys, as {@code KEYS} takes it.
  *
- * @deprecated It was never meant for others, and stays for programs that use it.
+ * @deprecated Internal; kept only for programs that already use it.
  */
 @Deprecated
 public final class Glob {
@@ -14,12 +14,12 @@ public final class Glob {
         glob = new dev.lockstep.sync.internal.key.Glob(pattern);
     }
 
-    /** The pattern as a server is given it. */
+    /** The pattern as a server takes it. */
     public byte[] bytes() {
         return glob.bytes();
     }
 
-    /** Whether a key fits. */
+    /** Whether a key matches. */
     public boolean matches(byte[] text) {
         return glob.matches(text);
     }

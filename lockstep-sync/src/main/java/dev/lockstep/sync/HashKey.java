@@ -1,9 +1,9 @@
 package dev.lockstep.sync;
 
 /**
- * What makes a hash unforeseeable.
+ * The secret key of a {@link SipHash}.
  *
- * @deprecated It was never meant for others, and stays for programs that use it.
+ * @deprecated Internal; kept only for programs that already use it.
  */
 @Deprecated
 public record HashKey(long first, long second) {

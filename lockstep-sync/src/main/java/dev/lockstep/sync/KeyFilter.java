@@ -6,9 +6,9 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which keys are meant: those of one of the patterns to include, or all if there is none, but none of those to exclude.
+ * Selects the keys that match an include pattern, or all if there is none, and match no exclude pattern.
  *
- * @deprecated It was never meant for others, and stays for programs that use it.
+ * @deprecated Internal; kept only for programs that already use it.
  */
 @Deprecated
 public record KeyFilter(List<Glob> include, List<Glob> exclude) {
@@ -21,23 +21,23 @@ public record KeyFilter(List<Glob> include, List<Glob> exclude) {
         exclude = List.copyOf(exclude);
     }
 
-    /** Whether all keys are meant. */
+    /** Whether all keys are selected. */
     public boolean isAll() {
         return include.isEmpty() && exclude.isEmpty();
     }
 
-    /** Whether a key is meant. */
+    /** Whether the patterns select a key. */
     public boolean means(byte[] key) {
         return (include.isEmpty() || include.stream().anyMatch(glob -> glob.matches(key)))
                 && exclude.stream().noneMatch(glob -> glob.matches(key));
     }
 
-    /** Whether a key is meant, and is not one that a copy keeps for itself. */
+    /** Whether the patterns select a key, and it is not one that a copy keeps for itself. */
     public boolean takes(byte[] key) {
         return !OwnKeys.has(ByteBuffer.wrap(key)) && means(key);
     }
 
-    /** The pattern by which a server may choose beforehand; null if there is not exactly one. */
+    /** The pattern for {@code SCAN MATCH}; null unless there is exactly one include pattern. */
     public byte @Nullable [] match() {
         return include.size() == 1 ? include.get(0).bytes() : null;
     }

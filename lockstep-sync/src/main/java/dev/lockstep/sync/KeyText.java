@@ -3,7 +3,7 @@ package dev.lockstep.sync;
 /**
  * A key as text.
  *
- * @deprecated It was never meant for others, and stays for programs that use it.
+ * @deprecated Internal; kept only for programs that already use it.
  */
 @Deprecated
 public final class KeyText {

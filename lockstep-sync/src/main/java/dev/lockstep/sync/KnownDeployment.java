@@ -22,7 +22,7 @@ import org.slf4j.LoggerFactory;
  * One side of a copy as it was found before the copy begins. Immutable.
  *
  * @param histories of its primaries, and those that they continue
- * @param memory of a copy into it
+ * @param memory its record of a copy into it
  */
 record KnownDeployment(DeploymentIdentity identity, Set<String> histories, CopyMemory memory) {
 
@@ -53,15 +53,18 @@ record KnownDeployment(DeploymentIdentity identity, Set<String> histories, CopyM
         }
     }
 
-    /** Whether a copy came from here: its history goes on, or a server is left of it. One that does not say where from did too. */
+    /**
+     * Whether a copy came from this deployment: its history continues here, or one of its servers remains. A copy that names no
+     * source counts too.
+     */
     boolean isSourceOf(CopyMemory copy) {
         DeploymentIdentity from = copy.source();
         return copy.continues(histories) || from == null || from.isSame(identity);
     }
 
     /**
-     * Why a copy from here to a target would have no end, since there is one back from that target: each write would go round for
-     * ever. Null if there is none, or it has to do with other keys.
+     * The objection if this deployment is itself a copy of the target, so that each write would circle for ever. Null if it is not,
+     * or if that copy concerns other keys.
      */
     @Nullable
     String circleWith(KnownDeployment target, Selection selection) {

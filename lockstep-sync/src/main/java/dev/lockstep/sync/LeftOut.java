@@ -6,7 +6,7 @@ import java.util.function.Consumer;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Tells what the source has beside its keys and is not copied: once, though every shard has the same. Thread-safe. */
+/** Reports what the source has beside its keys and sync does not copy: once, although every shard has it. Thread-safe. */
 final class LeftOut implements Consumer<String> {
 
     private static final Logger LOG = LoggerFactory.getLogger(LeftOut.class);
@@ -18,7 +18,6 @@ final class LeftOut implements Consumer<String> {
         this.listener = listener;
     }
 
-    /** @param what it is, and what to do, for people */
     @Override
     public void accept(String what) {
         if (!told.add(what)) {

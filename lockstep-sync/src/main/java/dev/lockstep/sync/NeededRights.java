@@ -9,12 +9,12 @@ import java.util.Locale;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/** The commands that a copy calls, as they can be tried in a rehearsal. */
+/** The commands that a copy sends, as examples for {@code ACL DRYRUN}. */
 final class NeededRights {
 
     private static final int FEW = 5;
 
-    /** By which single keys are read at the source. Without them there is a copy too, which has to be made anew more often. */
+    /** These read single keys at the source. A copy works without them, but needs a new full copy more often. */
     private static final List<Words> SINGLE_KEYS = List.of(
             Words.of("DUMP", "key"),
             Words.of("PEXPIRETIME", "key"),
@@ -139,7 +139,7 @@ final class NeededRights {
 
     private NeededRights() {}
 
-    /** The same commands, as few words as say it: many that write are told by their category. */
+    /** Shortens a list of commands: replaces many write commands by their ACL category. */
     static List<String> summary(List<String> commands) {
         Set<String> writes = WRITES.lines()
                 .map(line -> line.split(" ", 2)[0].toLowerCase(Locale.ROOT))
@@ -166,7 +166,7 @@ final class NeededRights {
         return needed;
     }
 
-    /** Those of the source without which there is a copy too, as {@link ServerFacts.Rights} names them. */
+    /** The source's commands that a copy can do without, as {@link ServerFacts.Rights} names them. */
     static Set<String> dispensable() {
         return SINGLE_KEYS.stream()
                 .map(command -> command.name().toLowerCase(Locale.ROOT))

@@ -13,21 +13,21 @@ public record Preflight(List<Finding> findings) {
     public enum Weight {
         /** All is well. */
         OK,
-        /** It may do harm, or be a surprise. */
+        /** The finding may cause harm, or a surprise. */
         WARNING,
-        /** The copy cannot begin, or cannot be what it shall be. */
+        /** The copy cannot begin, or cannot stay equal. */
         FAILS
     }
 
     /**
-     * One thing.
+     * One finding.
      *
      * @param seen what there is, and why it matters
      * @param advice what to do; empty if nothing has to be done
      */
     public record Finding(Weight weight, String seen, String advice) {
 
-        /** Both, for people. */
+        /** What was seen, followed by the advice. */
         @Override
         public String toString() {
             return advice.isEmpty() ? seen : seen + ". " + advice;
@@ -38,12 +38,12 @@ public record Preflight(List<Finding> findings) {
         findings = List.copyOf(findings);
     }
 
-    /** Whether nothing stands in the way. */
+    /** Whether no finding prevents the copy. */
     public boolean isClear() {
         return obstacles().isEmpty();
     }
 
-    /** What stands in the way. */
+    /** The findings that prevent the copy. */
     public List<Finding> obstacles() {
         return findings.stream()
                 .filter(finding -> finding.weight() == Weight.FAILS)

@@ -19,7 +19,7 @@ import java.util.stream.Collectors;
 final class PreflightChecks {
 
     private static final long MIB = 1 << 20;
-    /** What a snapshot goes out with, at the least, from a server that is not starved. */
+    /** The lowest rate at which a server that is not overloaded sends a snapshot. */
     private static final long SNAPSHOT_PER_SECOND = 50 * MIB;
 
     private static final long SHORT_BACKLOG_SECONDS = 60;
@@ -37,7 +37,7 @@ final class PreflightChecks {
         this.existing = existing;
     }
 
-    /** What surely goes wrong, as far as INFO tells: with that a copy does not begin. */
+    /** The failures that INFO alone proves. They prevent the start of a copy. */
     static List<Finding> fatal(DeploymentFacts seen, Selection selection) {
         PreflightChecks checks = new PreflightChecks(seen, selection, Existing.REPLACE);
         checks.databases();
@@ -47,7 +47,6 @@ final class PreflightChecks {
                 .toList();
     }
 
-    /** All there is to say. */
     static List<Finding> all(DeploymentFacts seen, Selection selection, Existing existing) {
         PreflightChecks checks = new PreflightChecks(seen, selection, existing);
         checks.sides();
@@ -85,7 +84,7 @@ final class PreflightChecks {
         return bytes < 10 * MIB ? number(bytes / 1024) + " KiB" : number(bytes / MIB) + " MiB";
     }
 
-    /** In the databases that are copied. */
+    /** Counts the keys in the databases that are copied. */
     private long keys(List<ServerFacts> servers) {
         return servers.stream()
                 .flatMap(server -> server.keys().entrySet().stream())
@@ -290,7 +289,7 @@ final class PreflightChecks {
         }
     }
 
-    /** The hard limit; 0 if there is none, or it is not told. */
+    /** The hard limit; 0 if there is none, or the server does not report it. */
     private static long replicaLimit(ServerFacts server) {
         String[] words =
                 server.config().getOrDefault("client-output-buffer-limit", "").split(" ", -1);

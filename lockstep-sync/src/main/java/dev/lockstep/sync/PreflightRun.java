@@ -28,7 +28,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** One look at both sides before a copy begins. It changes nothing. Confined to one thread. */
+/** Checks both sides before a copy begins, and changes nothing. Confined to one thread. */
 final class PreflightRun {
 
     private static final Logger LOG = LoggerFactory.getLogger(PreflightRun.class);
@@ -49,9 +49,9 @@ final class PreflightRun {
     }
 
     /**
-     * The cheap look before every copy.
+     * The cheap checks before every copy.
      *
-     * @throws SyncException if something surely stands in the way
+     * @throws SyncException if the copy would certainly fail
      */
     void require(Topology from, Topology to) throws InterruptedException {
         checkApart(from, to);
@@ -81,12 +81,12 @@ final class PreflightRun {
                 LOG.warn("{}", finding);
             }
         } catch (Setback e) {
-            // Whoever copies is more patient, and tells of it.
+            // The copy itself retries, and reports a lasting failure.
             LOG.info("A check before the copy failed: {}", e.getMessage());
         }
     }
 
-    /** The thorough look, which takes a second or two. */
+    /** The thorough checks, which take a second or two. */
     Preflight run(Topology from, Topology to) throws InterruptedException {
         checkApart(from, to);
         try {
@@ -130,7 +130,7 @@ final class PreflightRun {
                         Weight.FAILS,
                         "The source holds no key, but the target does: nothing will be removed, and the copy waits until the"
                                 + " source has one",
-                        "Did you swap source and target? To have the target emptied, choose --existing" + " replace"));
+                        "Did you swap source and target? To have the target emptied, choose --existing replace"));
             }
             findings.addAll(spool(sources));
             return new Preflight(findings);
@@ -139,7 +139,7 @@ final class PreflightRun {
         }
     }
 
-    /** What is copied into itself would never be in step: each write to the target were news from the source. */
+    /** A deployment that is copied into itself would never be in step: each write would come back in the source's stream. */
     private static void checkApart(Topology source, Topology target) {
         Set<@Nullable String> processes = new HashSet<>();
         for (Shard shard : source.shards()) {
@@ -155,11 +155,7 @@ final class PreflightRun {
         }
     }
 
-    /**
-     * A copy back to where its source is copied from would never end.
-     *
-     * @return the source
-     */
+    /** Refuses a source that is itself a copy of the target, since that would never end. Returns the source. */
     KnownDeployment checkNoCircle(Topology from, Topology to) throws InterruptedException {
         try {
             KnownDeployment here = KnownDeployment.look(settings.source(), from, loops);
@@ -187,7 +183,7 @@ final class PreflightRun {
         return settings.target().mode() == Deployment.Mode.CLUSTER;
     }
 
-    /** Those that have keys, first that of the first slot. */
+    /** The primaries that own slots, that of the first slot first. */
     private static List<NodeAddress> primaries(Topology topology) throws Setback {
         List<NodeAddress> primaries = new ArrayList<>();
         for (Shard shard : topology.shards()) {
@@ -217,7 +213,7 @@ final class PreflightRun {
         return new DeploymentFacts.Held(memory.isBegun(), memory.selection(), Replies.number(own, 0));
     }
 
-    /** Who has no replica does not count what it writes; then all that it is sent is taken for writes. */
+    /** A primary without a backlog does not count its writes. All its network input then counts as writes. */
     private long rate(List<NodeAddress> primaries, List<ServerFacts> before) throws Setback, InterruptedException {
         Thread.sleep(MEASURED_MILLIS);
         long rate = 0;

@@ -1,12 +1,9 @@
 package dev.lockstep.sync;
 
-/**
- * What says whether a target holds what its source holds, while nobody writes to the source: a {@link
- * dev.lockstep.sync.verify.Verify}, as a rule.
- */
+/** Checks that a target equals its source while the source's writes are paused; usually a {@link dev.lockstep.sync.verify.Verify}. */
 @FunctionalInterface
 public interface Proof {
 
-    /** Whether it does, beyond doubt. */
+    /** Whether the two are equal beyond doubt. */
     boolean holds() throws InterruptedException;
 }

@@ -3,9 +3,9 @@ package dev.lockstep.sync;
 import java.util.function.LongSupplier;
 
 /**
- * How many per second at the most.
+ * Limits a rate per second.
  *
- * @deprecated It was never meant for others, and stays for programs that use it.
+ * @deprecated Internal; kept only for programs that already use it.
  */
 @Deprecated
 public final class RateLimit {
@@ -17,12 +17,12 @@ public final class RateLimit {
         limit = new dev.lockstep.sync.internal.server.RateLimit(perSecond, clock);
     }
 
-    /** Waits until so many may go. */
+    /** Takes so many permits, and waits for their turn. */
     public void take(long many) throws InterruptedException {
         limit.take(many);
     }
 
-    /** For how many nanoseconds so many have to wait. */
+    /** Takes so many permits, and returns the nanoseconds until their turn. */
     public long reserve(long many) {
         return limit.reserve(many);
     }

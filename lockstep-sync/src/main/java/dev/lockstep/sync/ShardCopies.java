@@ -40,7 +40,6 @@ final class ShardCopies implements AutoCloseable {
 
     private static final Duration SOURCE_PATIENCE = Duration.ofSeconds(60);
 
-    /** One shard of the source. */
     private record Lane(int number, Shard shard, Inlet inlet, ShardCopy copy, ShardProgress progress, Thread thread) {}
 
     private final SyncSettings settings;
@@ -66,12 +65,10 @@ final class ShardCopies implements AutoCloseable {
         return source.current().shards();
     }
 
-    /** Whether the source has slots. */
     boolean isSharded() {
         return sharded;
     }
 
-    /** Which lane has which slot. */
     Custody custody() {
         return custody;
     }
@@ -90,9 +87,9 @@ final class ShardCopies implements AutoCloseable {
         }
     }
 
-    /** Begins to copy all shards; none is being copied. What the spools have of other shards by these numbers is not used. */
+    /** Starts the copies of all shards, while none is running. Spooled data of other shards with these numbers is not used. */
     void begin(ShardNumbers numbers) {
-        formerSetbacks = setbacks() + 1; // that all begin anew is one, too
+        formerSetbacks = setbacks() + 1; // a restart of all lanes counts too
         all.clear();
         Custody own = new Custody();
         numbers.shards()
@@ -103,14 +100,14 @@ final class ShardCopies implements AutoCloseable {
         numbers.shards().forEach(this::begin);
     }
 
-    /** Begins to copy a shard that has come to the source. */
+    /** Starts the copy of a shard that has joined the source. */
     void join(Shard shard) {
         int number = all.stream().mapToInt(Lane::number).max().orElse(0) + 1;
         custody.enter(number, shard.name(), new BitSet());
         begin(number, shard);
     }
 
-    /** The lanes that have no slots, of shards that are there no more. */
+    /** The lanes without slots whose shards have left the source. */
     List<Integer> gone() {
         return all.stream()
                 .filter(lane -> shard(lane.shard().name()) == null)
@@ -119,7 +116,7 @@ final class ShardCopies implements AutoCloseable {
                 .toList();
     }
 
-    /** Ends a lane after what is under way. */
+    /** Stops a lane, and waits for its thread. */
     void end(int number) throws InterruptedException {
         for (Lane lane : all) {
             if (lane.number() == number) {
@@ -130,7 +127,7 @@ final class ShardCopies implements AutoCloseable {
         }
     }
 
-    /** A lane that was {@link #end ended} is no more. */
+    /** Removes a lane that has {@link #end ended}. */
     void remove(int number) {
         List<Lane> gone = all.stream().filter(lane -> lane.number() == number).toList();
         gone.forEach(lane -> lane.inlet().close());
@@ -138,12 +135,11 @@ final class ShardCopies implements AutoCloseable {
         custody.leave(number);
     }
 
-    /** Whether a shard is being copied. */
     boolean has(Shard shard) {
         return all.stream().anyMatch(lane -> lane.shard().name().equals(shard.name()));
     }
 
-    /** Begins to copy a shard, which is remembered by this number. */
+    /** Starts the copy of a shard, whose record in the target has this number. */
     private void begin(int number, Shard shard) {
         ShardProgress progress = new ShardProgress(shard.name(), context::now, settings.listener());
         Spool spool = Spool.open(spool(number), SpoolLimits.of(settings.spoolBytes()));
@@ -186,7 +182,7 @@ final class ShardCopies implements AutoCloseable {
         };
     }
 
-    /** The primaries of the source, to be asked on one thread. */
+    /** Connections to the source's primaries, for one thread. */
     SourceNodes nodes() {
         LinkOpener opener = new LinkOpener(settings.source());
         return new SourceNodes(
@@ -196,7 +192,7 @@ final class ShardCopies implements AutoCloseable {
     /**
      * A replica that is in step, else the primary; null if the shard is not known.
      *
-     * @throws Obstacle if none of them answers, and what is known of them
+     * @throws Obstacle if no node answers; the message lists them
      */
     private @Nullable NodeAddress nodeOf(String name) {
         Shard shard = shard(name);
@@ -219,7 +215,6 @@ final class ShardCopies implements AutoCloseable {
                 .orElse(null);
     }
 
-    /** How far each is. */
     List<SyncProgress.Lane> progress() {
         List<SyncProgress.Lane> told =
                 new ArrayList<>(all.stream().map(this::progress).toList());
@@ -240,13 +235,13 @@ final class ShardCopies implements AutoCloseable {
         if (now.phase() != SyncProgress.Phase.LIVE || written == null) {
             return told;
         }
-        // After a start the stream has yet to arrive, and so says nothing of how much there is.
+        // Right after a start no stream has arrived, so only the primary's offset shows the lag.
         return written.history().equals(lane.inlet().history())
                 ? told.written(written.offset())
                 : told.trouble().isEmpty() ? told.troubled("the source has begun another history") : told;
     }
 
-    /** Why what is needed in this phase does not arrive, for people; empty if it does. */
+    /** Why the data for this phase does not arrive; empty if it does. */
     private static String missing(Inlet inlet, SyncProgress.Phase phase) {
         String trouble = inlet.trouble();
         return switch (phase) {
@@ -263,13 +258,13 @@ final class ShardCopies implements AutoCloseable {
         return primary == null ? null : primary.position();
     }
 
-    /** How often something has gone wrong so far: whoever finds the same number again knows that nothing has meanwhile. */
+    /** Counts the failures so far. An unchanged count proves that none happened in between. */
     long setbacks() {
         return formerSetbacks
                 + all.stream().mapToLong(lane -> lane.progress().setbacks()).sum();
     }
 
-    /** By which number a shard is remembered; -1 if it is not being copied. */
+    /** The number of a shard's record; -1 if it is not being copied. */
     int numberOf(String shard) {
         return all.stream()
                 .filter(lane -> lane.shard().name().equals(shard))
@@ -278,7 +273,7 @@ final class ShardCopies implements AutoCloseable {
                 .orElse(-1);
     }
 
-    /** @throws SyncException if one has ended, and why */
+    /** @throws SyncException if a lane has failed */
     void throwFailure() {
         for (Lane lane : all) {
             RuntimeException why = lane.progress().failure();
@@ -288,7 +283,7 @@ final class ShardCopies implements AutoCloseable {
         }
     }
 
-    /** Removes what has arrived; none is being copied. */
+    /** Removes all spools. No lane may be running. */
     void clearSpools() {
         try {
             if (Files.isDirectory(settings.folder())) {
@@ -303,7 +298,7 @@ final class ShardCopies implements AutoCloseable {
         return settings.folder().resolve("shard-" + number);
     }
 
-    /** Says of all of them why nothing goes on. */
+    /** Reports for every lane why it does not advance. */
     void hindered(String why) {
         all.forEach(lane -> {
             lane.progress().phase(ShardRecord.Phase.DIVERGED);
@@ -311,7 +306,7 @@ final class ShardCopies implements AutoCloseable {
         });
     }
 
-    /** Ends all of them after what is under way. */
+    /** Stops all lanes after the transactions in flight. */
     @Override
     public void close() {
         all.forEach(lane -> lane.copy().stop());

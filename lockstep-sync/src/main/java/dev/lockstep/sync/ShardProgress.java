@@ -8,13 +8,13 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The progress of the copy of one source shard, as it goes on. Written by its thread; read by anybody. */
+/** The current progress of one source shard's copy. The copy's thread writes it, and any thread may read it. */
 final class ShardProgress implements CopyProgress {
 
     private static final Logger LOG = LoggerFactory.getLogger(ShardProgress.class);
     private static final long SAMPLE_EVERY = 50_000_000;
 
-    /** Where the source stood when. */
+    /** The end of the received stream at one time. */
     private record Sample(long at, long end) {}
 
     private final String shard;
@@ -84,7 +84,7 @@ final class ShardProgress implements CopyProgress {
         long lagNanos =
                 applied >= end || samples.isEmpty() ? 0 : time - samples.peek().at();
         hindrance = held > now.applied() ? "" : hindrance;
-        unitsBefore += units < latestUnits ? latestUnits : 0; // the copy has begun another life
+        unitsBefore += units < latestUnits ? latestUnits : 0; // a new session counts from 0
         latestUnits = units;
         now = now.applied(held, end, unitsBefore + units, lagNanos / 1_000_000);
         return now.lagMillis();
@@ -104,7 +104,7 @@ final class ShardProgress implements CopyProgress {
         }
     }
 
-    /** Told once until that has changed. */
+    /** Calls the listener once, until the copy next reports a phase. */
     @Override
     public void sourceIsEmpty() {
         boolean isNew;
@@ -117,7 +117,7 @@ final class ShardProgress implements CopyProgress {
         }
     }
 
-    /** How often something has gone wrong so far. */
+    /** Counts the failures so far. */
     synchronized long setbacks() {
         return setbacks;
     }

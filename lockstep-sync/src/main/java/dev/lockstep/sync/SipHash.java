@@ -5,7 +5,7 @@ import java.nio.ByteBuffer;
 /**
  * SipHash of 128 bits.
  *
- * @deprecated It was never meant for others, and stays for programs that use it.
+ * @deprecated Internal; kept only for programs that already use it.
  */
 @Deprecated
 public final class SipHash {
@@ -16,7 +16,7 @@ public final class SipHash {
         hash = new dev.lockstep.sync.internal.key.SipHash(key0, key1);
     }
 
-    /** Begins anew with the same key. */
+    /** Starts a new hash with the same key. */
     public void reset() {
         hash.reset();
     }

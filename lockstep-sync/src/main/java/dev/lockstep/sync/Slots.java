@@ -5,7 +5,7 @@ import dev.lockstep.topology.internal.KeySlot;
 /**
  * The slot of a key in a Redis Cluster.
  *
- * @deprecated It was never meant for others, and stays for programs that use it.
+ * @deprecated Internal; kept only for programs that already use it.
  */
 @Deprecated
 public final class Slots {

@@ -20,7 +20,7 @@ final class SourceChecks {
     /**
      * A server without replicas keeps a backlog once a copy is attached, and that counts for its {@code maxmemory}.
      *
-     * @param ignored whether the user starts all the same
+     * @param ignored whether the user chose to start anyway
      */
     static Optional<Finding> memory(ServerFacts server, boolean ignored) {
         long limit = server.number("maxmemory");
@@ -47,7 +47,7 @@ final class SourceChecks {
                                 Weight.FAILS, seen, advice + ". To start all the same, add --ignore-source-memory"));
     }
 
-    /** A server that is not diskless saves the snapshot before it sends it. One with replicas has the copy read from these. */
+    /** A server that is not diskless saves the snapshot before it sends it. If it has replicas, the copy reads from those. */
     static Optional<Finding> snapshot(ServerFacts server) {
         String diskless = server.config().getOrDefault(DISKLESS, "");
         if (!server.text("rdb_last_bgsave_status").equals("err") || diskless.equals("yes")) {

@@ -17,8 +17,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Looks after the copies of the shards of a Redis Cluster: begins one for each shard that comes, and begins all of them anew when
- * nobody knows any more in which order their streams belong. Runs on a thread of its own.
+ * Supervises the copies of a Redis Cluster's shards: starts one for each new shard, and restarts all when the order between their
+ * streams is lost. Runs on a thread of its own.
  */
 final class SourceWatch implements AutoCloseable {
 
@@ -80,7 +80,7 @@ final class SourceWatch implements AutoCloseable {
         }
     }
 
-    /** What has given all of its slots away, and is there no more, needs no lane. */
+    /** Removes the lanes of shards that gave away all their slots and left. */
     private void retire() throws InterruptedException {
         for (int lane : lanes.gone()) {
             try (Outlets outlets = context.connect()) {
@@ -114,7 +114,7 @@ final class SourceWatch implements AutoCloseable {
         }
     }
 
-    /** Whether no slot has been on its way for a while, and everybody says the same of them. */
+    /** Whether no slot has moved for a while, and each primary agrees with the topology. */
     private boolean isAtRest() throws InterruptedException {
         try (SourceNodes nodes = lanes.nodes()) {
             for (long since = context.now(); context.now() - since < REST_NANOS; Thread.sleep(LOOK_MILLIS)) {
@@ -135,7 +135,7 @@ final class SourceWatch implements AutoCloseable {
         }
     }
 
-    /** @throws RuntimeException if nobody looks after the lanes any more, and why */
+    /** @throws RuntimeException the failure that ended the watching thread */
     void throwFailure() {
         RuntimeException why = failure;
         if (why != null) {

@@ -24,8 +24,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * A deployment that is kept equal to another one: everything of the first is copied to the second, and then every change,
- * until it is stopped. What the second has beyond that is removed.
+ * Keeps one deployment equal to another: copies all data of the source to the target, and then every change, until it is stopped.
+ * Keys that only the target has are removed.
  *
  * <pre>{@code
  * try (Sync sync = Sync.from(Deployment.parse("redis://10.0.0.1")).to(Deployment.parse("redis-cluster://10.1.0.1")).start()) {
@@ -33,12 +33,12 @@ import org.slf4j.LoggerFactory;
  * }
  * }</pre>
  *
- * <p>Nothing but this writes to the target meanwhile. A process that was killed, at whatever moment, goes on when the same copy
- * is started again; what it has in its spool folder spares it a full copy. Thread-safe.
+ * <p>Nothing else may write to the target meanwhile. If the process is killed, at any moment, the same copy resumes when it is
+ * started again. Its spool folder spares it a full copy. Thread-safe.
  */
 public final class Sync implements AutoCloseable {
-    /* A keeper holds the target for this process and prolongs its lease. Each source shard has a thread that copies it, and a
-     * spool; one event loop does nothing but fill the spools. */
+    /* The keeper takes the target's lease for this process, and renews it. Each source shard has a spool, and a thread that copies
+     * it. One event loop does nothing but fill the spools. */
 
     private static final Logger LOG = LoggerFactory.getLogger(Sync.class);
     private static final long LOOK_MILLIS = 20;
@@ -58,12 +58,12 @@ public final class Sync implements AutoCloseable {
     /** Closes what the constructor opened, last first. */
     private final Deque<Runnable> closers;
 
-    /** A copy from this deployment; where to is said next. */
+    /** Names the source of a copy. {@link From#to} names the target. */
     public static From from(Deployment source) {
         return new From(source);
     }
 
-    /** The first half of a copy. */
+    /** A copy whose target is still to be named. */
     public static final class From {
 
         private final Deployment source;
@@ -72,7 +72,7 @@ public final class Sync implements AutoCloseable {
             this.source = source;
         }
 
-        /** To this deployment. */
+        /** Names the target. */
         public SyncSettings to(Deployment target) {
             return SyncSettings.of(source, target);
         }
@@ -132,7 +132,7 @@ public final class Sync implements AutoCloseable {
         }
     }
 
-    /** Looks at both sides, and changes nothing. */
+    /** Checks both sides, and changes nothing. */
     static Preflight preflight(SyncSettings settings) throws InterruptedException {
         EventLoopGroup loops = LinkOpener.loops("lockstep-preflight", 1);
         try (NetworkThreads threads = NetworkThreads.start();
@@ -147,17 +147,17 @@ public final class Sync implements AutoCloseable {
         }
     }
 
-    /** How far it is. */
+    /** The current progress. */
     public SyncProgress progress() {
         return new SyncProgress(Duration.ofNanos(System.nanoTime() - started), lanes.progress());
     }
 
     /**
-     * Waits until the target has once followed every shard of the source, and held all that the source had written when this
-     * process last asked it, which is at the start, and then as often as its heartbeat says.
+     * Waits until the target follows every shard of the source, and has once held everything that the source was last seen to have
+     * written. The source is asked at the start, and then at each heartbeat.
      *
-     * @return false if the time was up before
-     * @throws SyncException if the copy has ended, and why
+     * @return false if the bound passed first
+     * @throws SyncException if the copy has ended; the message says why
      */
     public boolean awaitInStep(Duration bound) throws InterruptedException {
         long until = System.nanoTime() + bound.toNanos();
@@ -173,10 +173,10 @@ public final class Sync implements AutoCloseable {
     }
 
     /**
-     * Waits until it ends by itself, telling how far it is.
+     * Waits until the copy fails, and reports its progress meanwhile.
      *
-     * @param every so often
-     * @throws SyncException why it has ended
+     * @param every the time between two reports
+     * @throws SyncException why the copy has ended
      */
     public void await(Duration every, Consumer<SyncProgress> told) throws InterruptedException {
         while (true) {
@@ -187,18 +187,17 @@ public final class Sync implements AutoCloseable {
     }
 
     /**
-     * Ends the copy so that the application may go over to the target: once in step, no primary of the source takes writes any
-     * more, the rest arrives, {@code proof} says whether both are equal, and what the copy has kept in the target for itself is
-     * removed. Then the source takes no writes for a while yet, in which the application has to be pointed to the target.
+     * Ends the copy so that the application can switch to the target. Once the copy is in step, this pauses writes at every primary
+     * of the source, and applies the rest. Then {@code proof} checks that both sides are equal, and the copy's own keys are removed
+     * from the target. The source's writes stay paused for a while, in which the application must be pointed to the target.
      *
-     * <p>If something goes wrong, or this thread is interrupted, the source takes writes again: at once, or within 10 s if one of
-     * its primaries cannot be told. This goes on copying unless it has ended. If this process dies meanwhile the source takes
-     * writes again within 10 s, or after {@code hold} if that had begun. Nothing is left to be done after success but
-     * {@link #close}.
+     * <p>If a step fails, or this thread is interrupted, the source accepts writes again: at once, or within 10 s at a primary that
+     * cannot be reached. The copy continues unless it has ended. If this process dies meanwhile, the source accepts writes again
+     * within 10 s, or after {@code hold} if that had begun. After a success only {@link #close} is left to do.
      *
-     * @param hold for how much longer the source takes no writes after that, 10 s at the least
-     * @param told what is being done, for people
-     * @throws SyncException if it was called off, or the copy has ended, and why
+     * @param hold how long the source's writes stay paused afterwards; at least 10 s
+     * @param told receives a line for the user at each step
+     * @throws SyncException if the cut-over was called off, or the copy has ended
      */
     public CutOver cutOver(Duration hold, Proof proof, Consumer<String> told) throws InterruptedException {
         boolean inStep = false;
@@ -224,7 +223,7 @@ public final class Sync implements AutoCloseable {
         }
     }
 
-    /** Stops it: what is under way is committed. It can be started again from there. */
+    /** Stops the copy after the transactions in flight are committed. It can be started again from there. */
     @Override
     public void close() {
         runAll(closers.iterator());

@@ -3,7 +3,7 @@ package dev.lockstep.sync;
 import dev.lockstep.sync.internal.trouble.Obstacle;
 import org.jspecify.annotations.Nullable;
 
-/** A copy or a comparison that cannot go on: what was seen, what was expected, what to do next. */
+/** A copy or a comparison cannot continue. The message says what was seen, what was expected and what to do next. */
 public final class SyncException extends RuntimeException {
 
     public SyncException(String message) {
@@ -14,7 +14,7 @@ public final class SyncException extends RuntimeException {
         super(message, cause);
     }
 
-    /** What a user sees of a failure; null if there is none. */
+    /** The failure as users see it; null if there is none. */
     static @Nullable RuntimeException seen(@Nullable RuntimeException failure) {
         return failure instanceof Obstacle obstacle ? of(obstacle) : failure;
     }

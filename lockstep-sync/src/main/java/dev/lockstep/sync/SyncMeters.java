@@ -21,10 +21,10 @@ import java.util.function.ToLongFunction;
  * <tr><td>{@code lockstep.sync.lag.bytes}</td><td>bytes of the source's streams that the target does not hold yet</td></tr>
  * <tr><td>{@code lockstep.sync.lag.seconds}</td><td>for how long the oldest of what has arrived waits</td></tr>
  * <tr><td>{@code lockstep.sync.shards}</td><td>shards of the source, by {@code phase}</td></tr>
- * <tr><td>{@code lockstep.sync.hindered}</td><td>shards that do not go on at the moment, for a reason that
- *     {@link SyncProgress.Lane#trouble} tells</td></tr>
+ * <tr><td>{@code lockstep.sync.hindered}</td><td>shards that are stalled at the moment, for a reason that
+ *     {@link SyncProgress.Lane#trouble} gives</td></tr>
  * <tr><td>{@code lockstep.sync.in.step}</td><td>1 while the target holds all that the source was seen to have written</td></tr>
- * <tr><td>{@code lockstep.sync.keys}</td><td>keys of the latest snapshots that have been carried over</td></tr>
+ * <tr><td>{@code lockstep.sync.keys}</td><td>keys of the latest snapshots that have been copied</td></tr>
  * <tr><td>{@code lockstep.sync.units}</td><td>commands and transactions that have been applied since the start</td></tr>
  * </table>
  *
@@ -38,7 +38,7 @@ public final class SyncMeters implements MeterBinder {
         this.progress = progress;
     }
 
-    /** Those of this copy, for as long as somebody reads them. */
+    /** The meters of this copy. */
     public static SyncMeters of(Sync sync) {
         return new SyncMeters(sync::progress);
     }

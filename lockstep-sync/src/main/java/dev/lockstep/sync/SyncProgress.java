@@ -7,7 +7,7 @@ import java.util.Map;
 /**
  * The progress of a copy at one moment. Immutable.
  *
- * @param elapsed since it was started by this process
+ * @param elapsed since this process started the copy
  * @param lanes one for each shard of the source
  */
 public record SyncProgress(Duration elapsed, List<Lane> lanes) {
@@ -16,13 +16,13 @@ public record SyncProgress(Duration elapsed, List<Lane> lanes) {
         lanes = List.copyOf(lanes);
     }
 
-    /** What is being done for one source shard. */
+    /** The phase of one source shard's copy. */
     public enum Phase {
-        /** It is being connected to, or a snapshot is awaited. */
+        /** The copy connects, or waits for a snapshot. */
         CONNECTING,
-        /** Its snapshot is being carried over. */
+        /** Its snapshot is being copied. */
         FULL_COPY,
-        /** What was written meanwhile is being applied; times of expiry are far later than they are. */
+        /** The writes since the snapshot are being applied. Expiry times in the target are far later than at the source. */
         CATCH_UP,
         /** The target follows. */
         LIVE
@@ -32,14 +32,14 @@ public record SyncProgress(Duration elapsed, List<Lane> lanes) {
      * One source shard.
      *
      * @param shard its name
-     * @param snapshotBytes how much of the snapshot has been carried over
-     * @param snapshotTotal how large the snapshot is; -1 as long as the source has not told
+     * @param snapshotBytes how much of the snapshot has been copied
+     * @param snapshotTotal how large the snapshot is; -1 as long as the source has not announced it
      * @param keys how many keys of the snapshot
      * @param applied the replication offset up to which the target holds everything
      * @param written the replication offset up to which the source has written, as far as this process knows
      * @param units how many commands and transactions have been applied since the start
-     * @param lagMillis for how long the oldest that has arrived waits to be applied
-     * @param trouble what hinders it, for people; empty if nothing does
+     * @param lagMillis how long the oldest received write has been waiting to be applied
+     * @param trouble what stalls the copy, as text for the user; empty if nothing does
      */
     public record Lane(
             String shard,
@@ -63,7 +63,7 @@ public record SyncProgress(Duration elapsed, List<Lane> lanes) {
             return phase == Phase.LIVE && lagBytes() == 0 && trouble.isEmpty();
         }
 
-        /** Beside what has arrived here, also what the source was seen to have written. */
+        /** Adds the offset that the source's primary was seen at, which may be past what has arrived. */
         Lane written(long offset) {
             return new Lane(
                     shard,
@@ -96,10 +96,9 @@ public record SyncProgress(Duration elapsed, List<Lane> lanes) {
     }
 
     /**
-     * Whether the target follows every source shard, and holds all that the source was seen to have written when that was first
-     * so.
+     * Whether the target follows every source shard, and holds what the source had written when that was first true.
      *
-     * @param goals what that was, by shard; kept from one look to the next
+     * @param goals those offsets by shard, which the caller keeps between calls
      */
     boolean reaches(Map<String, Long> goals) {
         boolean all = !lanes.isEmpty();

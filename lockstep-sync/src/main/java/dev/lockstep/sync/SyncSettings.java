@@ -21,7 +21,7 @@ import java.util.function.LongSupplier;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
-/** Says what is copied where, and what it may take. Immutable; every method that changes something returns another one. */
+/** The settings of a copy: source, target, keys and limits. Immutable; every setter returns a new object. */
 public final class SyncSettings {
 
     private final Deployment source;
@@ -68,8 +68,8 @@ public final class SyncSettings {
     }
 
     /**
-     * The folder for what has arrived and is not applied, made if it is missing; {@code lockstep-spool} in the present one if not
-     * set. The same copy started again with the same folder goes on from what is there.
+     * The folder for data that has arrived and is not applied yet; {@code lockstep-spool} in the working directory if not set. It
+     * is created if missing. The same copy, restarted with the same folder, resumes from its contents.
      */
     public SyncSettings spool(Path folder) {
         return with(next -> next.spool = folder);
@@ -84,8 +84,8 @@ public final class SyncSettings {
     }
 
     /**
-     * What is done with the keys that the target has. If not set, they are replaced as with {@link Existing#REPLACE}, but never by
-     * nothing: see {@link SyncListener#sourceIsEmpty}.
+     * What happens to the keys that the target already has. If not set, they are replaced as with {@link Existing#REPLACE}, but an
+     * empty source does not empty the target: see {@link SyncListener#sourceIsEmpty}.
      */
     public SyncSettings existing(Existing existing) {
         return with(next -> next.existing = existing);
@@ -110,8 +110,8 @@ public final class SyncSettings {
     }
 
     /**
-     * Copies only keys that match one of these patterns, as {@code KEYS} takes them; all if there is none. What the target
-     * has of other keys stays as it is.
+     * Copies only keys that match one of these patterns, as {@code KEYS} takes them; all if there is none. Other keys of the target
+     * stay unchanged.
      */
     public SyncSettings include(String... patterns) {
         return choosing(
@@ -146,8 +146,8 @@ public final class SyncSettings {
     }
 
     /**
-     * How many keys of the snapshot, later commands of the stream, are sent per second at the most, of all source shards
-     * together; 0, as if not set, for no limit.
+     * The most keys of the snapshot, and later commands of the stream, that all source shards together send per second. 0, the
+     * default, means no limit.
      *
      * @throws IllegalArgumentException if it is negative
      */
@@ -167,7 +167,7 @@ public final class SyncSettings {
         return most;
     }
 
-    /** Who is told what happens; nobody if not set. */
+    /** The listener for the copy's events; none if not set. */
     public SyncSettings listener(SyncListener listener) {
         return with(next -> next.listener = listener);
     }
@@ -193,8 +193,8 @@ public final class SyncSettings {
     }
 
     /**
-     * Looks at both sides and tells what stands in the way and what to expect. It changes nothing, there or here, and takes
-     * a second or two.
+     * Checks both sides, and reports what prevents the copy and what to expect. It changes nothing, on the servers or locally, and
+     * takes a second or two.
      *
      * @throws dev.lockstep.topology.TopologyException if one of the two cannot be reached
      * @throws SyncException if both are the same, or one does not answer
@@ -219,7 +219,7 @@ public final class SyncSettings {
         return Objects.requireNonNullElse(choices.existing, Existing.REPLACE);
     }
 
-    /** Whether a source without a key may have the target's keys removed. */
+    /** Whether an empty source may empty the target. */
     boolean replacesByNothing() {
         return choices.existing == Existing.REPLACE || choices.existing == Existing.WIPE;
     }
@@ -247,7 +247,7 @@ public final class SyncSettings {
                 new LeftOut(listener()));
     }
 
-    /** Who this process is, for people. */
+    /** Describes this process in the lease and in messages. */
     String owner() {
         String host;
         try {
@@ -258,12 +258,12 @@ public final class SyncSettings {
         return "process " + ProcessHandle.current().pid() + " on " + host;
     }
 
-    /** A word like no other. */
+    /** A random id of one run. */
     static String run() {
         return Long.toHexString(new SecureRandom().nextLong());
     }
 
-    /** Where this copy keeps what has arrived: another copy with the same folder has a place of its own. */
+    /** This copy's subfolder of the spool folder, so that several copies can share that. */
     Path folder() {
         CRC32C names = new CRC32C();
         names.update((nameOf(source) + " " + nameOf(target)).getBytes(StandardCharsets.UTF_8));

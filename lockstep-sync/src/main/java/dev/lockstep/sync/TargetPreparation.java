@@ -23,18 +23,18 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Prepares a target before a copy goes into it, with care for whoever owns it already. Confined to one thread. */
+/** Prepares a target for a copy, and protects the data that it already has. Confined to one thread. */
 final class TargetPreparation {
-    /* A copy begins anew when the target remembers nothing of one. That is so until it has been written down what is copied, and
-     * never again: so a process that was killed while it emptied the target empties it once more, when there is nothing to
-     * lose, and one that goes on finds what it has brought. What is emptied is gone on the replicas too before anything is
-     * written down, or else a failover could bring back what nobody would look for any more. */
+    /* A copy is new if the target has no record of one, which holds only until the selection is recorded. So a
+     * process that was killed while it flushed the target flushes it again, when there is nothing to lose, and a copy
+     * that resumes keeps its data. The flush reaches the replicas before the record is written. Otherwise a failover
+     * could bring back keys that nothing would remove. */
 
     private static final Logger LOG = LoggerFactory.getLogger(TargetPreparation.class);
 
-    /** Beyond so many, keys are not counted any further. */
+    /** Counting stops at so many keys. */
     private static final int MOST_COUNTED = 100_000;
-    /** Nor, if the number is only told, beyond so many thousands that are looked at. */
+    /** If the count is only for the listener, it also stops after so many pages of about 1,000 keys. */
     private static final int MOST_PAGES = 200;
 
     static final String ADVICE =
@@ -52,10 +52,8 @@ final class TargetPreparation {
     }
 
     /**
-     * Prepares it.
-     *
-     * @param remembered what the target knew when it was taken
-     * @return what of that the copy goes on from
+     * @param remembered the target's record when the lease was taken
+     * @return the record from which the copy resumes
      * @throws SyncException if the copy must not begin
      */
     CopyMemory prepare(CopyMemory remembered) throws InterruptedException {
@@ -108,7 +106,7 @@ final class TargetPreparation {
         }
     }
 
-    /** What was written down for a copy that does not begin; one that had begun before goes on another time. */
+    /** Deletes the records of a new copy that does not begin. A copy that had begun earlier keeps them, to resume later. */
     void undo(CopyMemory before) throws InterruptedException {
         if (!before.isBegun()) {
             try (Outlets outlets = context.connect()) {
@@ -131,12 +129,12 @@ final class TargetPreparation {
         KeyWalk walk = new KeyWalk(
                 outlets, new KeyWalk.Scope(SlotSets.all(), context.selection(), -1), KeyWalk.Wanted.ALL, counted);
         for (int page = 0; page < mostPages && counted.keys < MOST_COUNTED && walk.page(); page++) {
-            // on
+            // counted adds up the pages
         }
         return counted;
     }
 
-    /** What has been copied so far is what the target knows of the source: it cannot be less or more from now on. */
+    /** The selection cannot change, since the target has only the keys that were selected so far. */
     private void checkSame(@Nullable String before) {
         String objection = objection(before, context.selection());
         if (objection != null) {
@@ -144,7 +142,7 @@ final class TargetPreparation {
         }
     }
 
-    /** Why a target that remembers this selection cannot be gone on with under another one; null if it can. */
+    /** Why a copy with the recorded selection cannot resume with this one; null if it can. */
     static @Nullable String objection(@Nullable String remembered, Selection now) {
         String before = remembered == null ? Selection.ALL.toString() : remembered;
         return before.equals(now.toString())
@@ -186,7 +184,7 @@ final class TargetPreparation {
             boolean keepsOwner = outlet == outlets.of(0);
             CompletableFuture<Reply> begun = node.send(Words.of("MULTI"));
             CompletableFuture<Reply> queued = node.send(Words.of("FLUSHALL", "ASYNC"));
-            // Whose it is has to stay there, or else somebody else could take it now.
+            // The lease must survive the flush, or another process could take the target now.
             List<CompletableFuture<Reply>> claim = (keepsOwner
                             ? context.ownership().claim()
                             : List.<Words>of())

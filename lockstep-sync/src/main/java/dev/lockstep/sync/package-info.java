@@ -1,9 +1,9 @@
 /**
- * One deployment kept exactly equal to another, of whatever kind and sharding, and the proof that it is.
+ * Keeps one deployment exactly equal to another, of any kind and sharding, and proves that it is.
  *
- * <p>What arrives from each source shard, the snapshot and then the stream of commands, is drained to a spool at once, cut
- * without being decoded, and applied to the target together with the position that it stands at. So a copy that is
- * interrupted at any moment goes on where the target says that it is.
+ * <p>Each source shard sends a snapshot and then a stream of commands. Both go to a spool at once, are cut without being decoded,
+ * and are applied to the target together with their position. So a copy that is interrupted at any moment resumes from the position
+ * in the target.
  */
 @NullMarked
 package dev.lockstep.sync;

@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Supplier;
 
-/** Stands between a server and whoever connects, and changes what goes through. */
+/** A proxy between a server and its clients that alters the traffic. */
 final class Between implements AutoCloseable {
 
     /** What becomes of the bytes of one connection in one direction, each a character. */

@@ -38,10 +38,10 @@ final class Comparison implements AutoCloseable {
 
     private static final int PAGE = 1_000;
     private static final int FIELDS = 2_000;
-    /** How streams are stored, how long ago somebody read, and what servers before 7.2 do not tell their replicas. */
+    /** How streams are stored, idle times, and what servers before 7.2 do not replicate. */
     private static final Set<String> NOT_DATA = Set.of(
             "radix-tree-keys", "radix-tree-nodes", "seen-time", "active-time", "entries-read", "lag", "consumers");
-    /** What only servers from 7.0 on tell of a stream. */
+    /** What only servers from 7.0 on report about a stream. */
     private static final Set<String> SINCE_7 =
             Set.of("max-deleted-entry-id", "entries-added", "recorded-first-entry-id");
 
@@ -170,7 +170,7 @@ final class Comparison implements AutoCloseable {
             this.key = key;
             this.type = type;
             parts.add(from.type(key));
-            // One before 7.0 cannot tell the moment: then only whether there is a key.
+            // A server before 7.0 cannot report the moment, so only the key's existence is compared.
             parts.add(bothFrom7 ? from.pexpiretime(key) : from.exists(key));
             large = type.equals("hash") ? from.hlen(key) : from.exists(key);
             switch (type) {

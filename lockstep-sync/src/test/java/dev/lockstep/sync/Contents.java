@@ -22,8 +22,8 @@ public final class Contents {
             Set.of("radix-tree-keys", "radix-tree-nodes", "seen-time", "active-time");
 
     /**
-     * What servers before 7.2 do not tell their replicas of a read by a group: how many entries it has read by now, and so
-     * how far it is behind.
+     * What servers before 7.2 do not replicate of a read by a group: how many entries it has read by now, and so how
+     * far it is behind.
      */
     private static final Set<String> NOT_TOLD = Set.of("entries-read", "lag");
 
@@ -99,7 +99,7 @@ public final class Contents {
         };
     }
 
-    /** A server before 7.0 cannot tell the moment. */
+    /** A server before 7.0 cannot report the moment. */
     private String until(String key, @Nullable Object time) {
         return isUnknown(time) ? (Long) node.ok("PTTL", key) < 0 ? "-1" : "some time" : time(time);
     }
@@ -160,7 +160,7 @@ public final class Contents {
         }
     }
 
-    /** A consumer that holds nothing may have come to be by a read that found nothing, which no server tells its replicas. */
+    /** A read that found nothing may have created a consumer without entries, which no server replicates. */
     private static boolean isIdleConsumer(List<?> elements) {
         List<String> texts = elements.stream()
                 .map(element -> element instanceof byte[] bytes ? new String(bytes, ISO_8859_1) : "")

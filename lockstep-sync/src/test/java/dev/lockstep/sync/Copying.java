@@ -9,7 +9,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.stream.Collectors;
 
-/** A process that copies until it is killed, or whoever started it is gone, and says what hinders it. */
+/** A process that copies until it is killed or its parent is gone, and prints what hinders it. */
 final class Copying {
 
     private Copying() {}

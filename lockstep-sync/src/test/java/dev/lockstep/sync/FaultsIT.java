@@ -127,7 +127,7 @@ class FaultsIT {
         assertThatThrownBy(this::start).hasMessageContaining("OOM");
     }
 
-    /** A single server that has become somebody's replica leads to its primary, which need not be anybody's target. */
+    /** A single server that has become a replica leads to its primary, which need not be the target of any copy. */
     @Tag("long")
     @Test
     void theTargetIsMadeAReplicaOfAServerWithOtherData() throws InterruptedException {

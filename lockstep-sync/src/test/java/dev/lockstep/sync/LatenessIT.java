@@ -13,7 +13,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 
-/** Keys that expire in the target while a copy that has been live stands still, and that the source has renewed. */
+/** Keys that expire in the target while a copy that has been live is stopped, and that the source has renewed. */
 @Tag("long")
 class LatenessIT {
 

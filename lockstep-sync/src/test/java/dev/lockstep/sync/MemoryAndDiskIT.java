@@ -18,7 +18,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** A copy does not fill its source's memory, and tells when a target evicts or a source cannot save. */
+/** A copy does not fill its source's memory, and reports when a target evicts or a source cannot save. */
 @Tag("long")
 class MemoryAndDiskIT {
 

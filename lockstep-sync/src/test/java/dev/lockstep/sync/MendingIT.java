@@ -231,7 +231,8 @@ class MendingIT {
                         .until(() -> target.primaries().stream()
                                 .anyMatch(node -> String.valueOf(node.command("KEYS", "last"))
                                         .contains("last")));
-                // What re-made itself is told by nothing: so each is renewed once, as if its time had been put off.
+                // No reply shows that a command recreated a key, so each key is renewed once, as if its
+                // expiry had been postponed.
                 for (int i = 0; i < 7; i++) {
                     for (String key : List.of("counter:" + i, "list:" + i, "set:" + i, "union:" + i)) {
                         lose(there, key);

@@ -22,7 +22,7 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("long")
 class PreflightIT {
 
-    /** Without these nothing is told at all, or a server of another release needs them. */
+    /** Without these the preflight reports nothing, or a server of another release needs them. */
     private static final Set<String> CONNECTS =
             Set.of("+info", "+ping", "+client|id", "+client|setname", "+time", "+pttl");
 
@@ -156,7 +156,7 @@ class PreflightIT {
             assertThat(texts(settings(from, to).preflight(), Preflight.Weight.FAILS))
                     .hasSize(2)
                     .anyMatch(text -> text.endsWith(
-                            "of the source user 'some' may not call psync. Grant it with ACL" + " SETUSER: +psync"))
+                            "of the source user 'some' may not call psync. Grant it with ACL SETUSER: +psync"))
                     .anyMatch(text -> text.contains("of the target user 'some' may not call wait, restore"))
                     .noneMatch(text -> text.contains("secret"));
 
@@ -165,7 +165,7 @@ class PreflightIT {
                     .anyMatch(text -> text.contains("user 'some' may not call dump, memory: a key that comes to differ")
                             && text.endsWith("SETUSER: +dump +memory"));
 
-            // Who may not rehearse is told by a transaction that is given up.
+            // Without the right to ACL DRYRUN, a discarded transaction shows the missing rights.
             for (LocalDeployment each : List.of(source, target)) {
                 each.primary().command("ACL", "SETUSER", "some", "-acl");
             }

@@ -13,7 +13,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Sources with libraries of functions, and sources that stand still. */
+/** Sources with libraries of functions, and sources that are frozen. */
 @Tag("long")
 class SourceTroubleIT {
 

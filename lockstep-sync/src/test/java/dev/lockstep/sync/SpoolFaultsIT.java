@@ -31,10 +31,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
-/**
- * What is said when there is no room for what arrives, or what lies there is damaged, and that the copy stays exact. All of it
- * with {@code -Dlockstep.sync.faults=all}.
- */
+/** The messages for a full or damaged spool, and that the copy stays exact. All of it with {@code -Dlockstep.sync.faults=all}. */
 @Tag("long")
 class SpoolFaultsIT {
 
@@ -166,7 +163,7 @@ class SpoolFaultsIT {
         assertThat(ended).isZero();
     }
 
-    /** The first bytes of a snapshot are carried over, a process dies, and what is left of the snapshot is damaged. */
+    /** The first bytes of a snapshot are copied, a process dies, and what is left of the snapshot is damaged. */
     @Test
     @EnabledIfSystemProperty(named = "lockstep.sync.faults", matches = "all")
     void aDamagedSnapshotIsAskedForAnew() throws IOException, InterruptedException {

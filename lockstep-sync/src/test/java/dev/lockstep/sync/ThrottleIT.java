@@ -59,7 +59,7 @@ class ThrottleIT {
                 .isGreaterThan(Duration.ofMillis(2_000));
     }
 
-    /** The walk that puts true times of expiry in place has several pages, and the source goes on writing. */
+    /** The walk that puts true expiry times in place has several pages, and the source goes on writing. */
     @ParameterizedTest
     @CsvSource({"500, 0", "0, 50000"})
     void aSlowCopyBecomesLive(int keysPerSecond, int bytesPerSecond) throws InterruptedException {

@@ -51,7 +51,7 @@ final class Writer implements AutoCloseable {
         sendTo(bySlot.isEmpty() ? "" : words[keyAt], words);
     }
 
-    /** Sends a command to whoever has a key that need not be one of its words. */
+    /** Sends a command to the owner of a key, which need not be one of the command's words. */
     void sendTo(String key, String... words) {
         CommandArgs<String, String> arguments = new CommandArgs<>(StringCodec.UTF8);
         for (int i = 1; i < words.length; i++) {

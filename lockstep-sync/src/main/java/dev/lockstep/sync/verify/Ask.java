@@ -10,7 +10,7 @@ import java.util.concurrent.CancellationException;
 import java.util.concurrent.CountDownLatch;
 import org.jspecify.annotations.Nullable;
 
-/** One command on its way to a server, and how it ended. Its reply goes to whoever asked, piece by piece. */
+/** One command to a server, and its outcome. Its reply goes piece by piece to the caller's {@link Reply.Tokens}. */
 final class Ask extends Command<byte[], byte[], Void> {
 
     private record Keyword(String text) implements ProtocolKeyword {
@@ -34,16 +34,12 @@ final class Ask extends Command<byte[], byte[], Void> {
         this.optional = optional;
     }
 
-    /**
-     * A command.
-     *
-     * @param words its name, then its arguments: texts, bytes or whole numbers
-     */
+    /** @param words the name, then the arguments: texts, bytes or integers */
     static Ask of(Reply.Tokens tokens, Object... words) {
         return make(tokens, false, words);
     }
 
-    /** As {@link #of} of a command that a server may lack or refuse: the asker does without. */
+    /** As {@link #of}, for an optional command that a server may lack or refuse. */
     static Ask ifAllowed(Reply.Tokens tokens, Object... words) {
         return make(tokens, true, words);
     }
@@ -62,17 +58,16 @@ final class Ask extends Command<byte[], byte[], Void> {
         return new Ask(new Keyword(words[0].toString()), tokens, args, optional);
     }
 
-    /** Whether its answer can be done without. */
     boolean isOptional() {
         return optional;
     }
 
-    /** To be counted down when it has ended, well or not. */
+    /** Counts the latch down when the command ends, successfully or not. */
     void ends(CountDownLatch latch) {
         end = latch;
     }
 
-    /** What the server answered instead of a reply; null if it replied, or nothing came. */
+    /** The server's error reply; null if it sent another reply, or none. */
     @Nullable
     String refusal() {
         return getOutput().hasError() ? getOutput().getError() : null;
@@ -84,7 +79,7 @@ final class Ask extends Command<byte[], byte[], Void> {
         return lost;
     }
 
-    /** For people: the command's name, in lower case for rights. */
+    /** The command's name in lower case, as ACL rules spell it. */
     String commandName() {
         return getType().toString().toLowerCase(Locale.ROOT);
     }

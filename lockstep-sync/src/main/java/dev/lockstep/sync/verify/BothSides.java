@@ -12,14 +12,14 @@ import java.util.function.Function;
 /** Reads the same keys of one database on both sides at the same time. Thread-safe. */
 record BothSides(SideReader source, SideReader target, ExecutorService threads) {
 
-    /** One thing of the source and one of the target. */
+    /** A pair of results, from the source and from the target. */
     record Both<T>(T source, T target) {}
 
     List<Both<KeyState>> states(List<byte[]> keys) throws InterruptedException {
         return join(threads.submit(() -> target.states(keys)), source.states(keys));
     }
 
-    /** One key, its elements given to what {@code sinks} makes for each side. */
+    /** Reads one key, and passes its elements to the sink that {@code sinks} makes for each side. */
     <E extends Elements> Both<KeyReading<E>> read(byte[] key, Function<HashKey, E> sinks) throws InterruptedException {
         return BothSides.<KeyReading<E>>join(
                         threads.submit(() -> target.read(List.of(key), sinks)), source.read(List.of(key), sinks))

@@ -4,9 +4,7 @@ import dev.lockstep.sync.internal.key.HashKey;
 import dev.lockstep.sync.internal.key.SipHash;
 import java.util.BitSet;
 
-/**
- * The places where two large values differ, roughly: the sums of their elements by the last bits of their names. Not thread-safe.
- */
+/** Locates roughly where two large values differ, by summing their elements in buckets by name. Not thread-safe. */
 final class Buckets implements Elements {
 
     private static final int COUNT = 4096;
@@ -35,7 +33,7 @@ final class Buckets implements Elements {
         buckets[of(nameLow)].add(part, nameHigh, nameLow, bodyHigh, bodyLow);
     }
 
-    /** Those whose elements are not the same. */
+    /** The buckets whose elements differ. */
     BitSet differing(Buckets other) {
         BitSet differing = new BitSet(COUNT);
         for (int i = 0; i < COUNT; i++) {

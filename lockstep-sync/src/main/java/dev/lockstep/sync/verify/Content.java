@@ -2,20 +2,20 @@ package dev.lockstep.sync.verify;
 
 import java.util.List;
 
-/** The value of one key, read in pages of a bounded size: what is asked, round after round, until all has been told. */
+/** Reads the value of one key in pages of bounded size, with one round of commands for each page. */
 interface Content {
 
-    /** What to ask next, when all that was asked before has been answered; nothing once everything was read. */
+    /** The next commands, once the previous ones are answered; empty when everything was read. */
     List<Ask> next();
 
-    /** Whether some element may have been told twice. */
+    /** Whether some element may have been returned twice. */
     default boolean isDoubtful() {
         return false;
     }
 
-    /** How many elements, of a string how many bytes, were told so far. */
+    /** How many elements were read so far; bytes for a string. */
     long told();
 
-    /** About how much the next answers bring. */
+    /** The estimated size of the next replies. */
     long expectedBytes();
 }

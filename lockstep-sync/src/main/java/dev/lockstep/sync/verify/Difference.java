@@ -3,10 +3,10 @@ package dev.lockstep.sync.verify;
 import java.util.List;
 
 /**
- * A key that the source and the target do not hold alike.
+ * A key that differs between the source and the target.
  *
  * @param database the number of the source's database
- * @param key its name; bytes that are no printable text, and backslashes, as {@code \xHH}
+ * @param key its name; unprintable bytes, and backslashes, as {@code \xHH}
  * @param findings what differs, at least one
  */
 public record Difference(int database, String key, List<Finding> findings) {
@@ -17,7 +17,7 @@ public record Difference(int database, String key, List<Finding> findings) {
         MISSING,
         /** The target has the key, the source does not. */
         EXTRA,
-        /** It is a list here and a set there. */
+        /** The two sides have different types, such as a list and a set. */
         TYPE,
         /** It expires at another time, or only on one side. */
         EXPIRY,

@@ -3,7 +3,7 @@ package dev.lockstep.sync.verify;
 import java.util.HashSet;
 import java.util.Set;
 
-/** Passes on each element once, however often it is told: of those whose names fall into one share, to bound the memory. */
+/** Passes on each element once, however often a scan returns it. Handles only one share of the names, to bound the memory. */
 final class Distinct implements Elements {
 
     private record Name(Part part, long high, long low) {}
@@ -15,7 +15,7 @@ final class Distinct implements Elements {
 
     /**
      * @param share which of the shares, from 0
-     * @param shares in how many the elements fall; each needs a reading of its own
+     * @param shares how many shares there are; each needs its own reading
      */
     Distinct(Elements next, int share, int shares) {
         this.next = next;

@@ -3,22 +3,21 @@ package dev.lockstep.sync.verify;
 import java.time.Instant;
 
 /**
- * When a key expires, in milliseconds of its server's clock: a moment, or the span in which it lies where the server
- * tells only how much is left.
+ * When a key expires, in milliseconds of its server's clock: a moment, or a range if the server reports only the time left.
  *
  * @param earliest -1 if it never expires
  */
 record Expiry(long earliest, long latest) {
 
     static final Expiry NEVER = new Expiry(-1, -1);
-    /** Servers before 7.0 have their replicas count from when they hear of it: this much, and no more, is told as equal. */
+    /** Replicas of servers before 7.0 count a TTL from its arrival. Times that differ by at most this much count as equal. */
     private static final long DRIFT = 1_000;
 
     static Expiry at(long millis) {
         return millis < 0 ? NEVER : new Expiry(millis, millis);
     }
 
-    /** As told by PTTL between two readings of the server's clock. */
+    /** From a PTTL between two readings of the server's clock. */
     static Expiry in(long millisLeft, long before, long after) {
         return millisLeft < 0 ? NEVER : new Expiry(before + millisLeft - DRIFT, after + millisLeft + 1 + DRIFT);
     }
@@ -30,7 +29,7 @@ record Expiry(long earliest, long latest) {
                 : earliest <= other.latest && other.earliest <= latest;
     }
 
-    /** Whether it lies in the past of a clock. */
+    /** Whether a clock with this reading has passed it. */
     boolean passed(long nowMillis) {
         return !isNever() && earliest <= nowMillis;
     }

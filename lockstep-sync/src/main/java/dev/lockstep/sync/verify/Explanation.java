@@ -13,10 +13,10 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.StringJoiner;
 
-/** Says in words what differs about a key: it reads both sides once more, a large value twice, and never shows a value. */
+/** Describes how a key differs, without showing a value. It reads both sides once more, and a large value twice. */
 final class Explanation {
-    /* A value of more elements than are told apart in memory is read in two goes: first its elements are summed by buckets,
-     * then those of the buckets that differ are compared one by one. */
+    /* A value with more elements than fit into memory is read twice. The first reading sums its elements by buckets. The second
+     * compares the elements of the differing buckets one by one. */
 
     private static final Map<String, String> ELEMENTS =
             Map.of("set", "member", "hash", "field", "zset", "member", "stream", "entry");
@@ -27,7 +27,7 @@ final class Explanation {
         this.sides = sides;
     }
 
-    /** What is known of a suspect, and found by looking into its value. */
+    /** The findings from the suspect's last states, and from reading its value again. */
     List<Finding> of(Suspect suspect) throws InterruptedException {
         KeyState source = suspect.states().getKey();
         KeyState target = suspect.states().getValue();
@@ -146,7 +146,7 @@ final class Explanation {
         return differing.length() == 0 ? "it differed, and does so no more" : "another " + differing;
     }
 
-    /** The hash of an element's name, as a feed makes it. */
+    /** The hash of an element's name, as {@link Feed} computes it. */
     private static Sample.Name nameOf(String text, HashKey hashKey) {
         Sample.Name[] name = new Sample.Name[1];
         new Feed(hashKey, (part, high, low, bodyHigh, bodyLow) -> name[0] = new Sample.Name(high, low))

@@ -21,7 +21,7 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** The facts that the servers of one side tell of themselves, beside their keys. */
+/** Asks the servers of one side about everything except their keys. */
 final class Facts {
 
     private static final Pattern MOVING = Pattern.compile("\\[(\\d+)-[<>]-");
@@ -78,7 +78,7 @@ final class Facts {
         return all;
     }
 
-    /** The slots of which some keys are with their next owner already. */
+    /** The slots that are migrating or importing. */
     BitSet movingSlots() throws InterruptedException {
         BitSet moving = new BitSet(KeySlot.COUNT);
         if (side.isCluster()) {
@@ -155,7 +155,7 @@ final class Facts {
         return answers;
     }
 
-    /** Asks the primary of a shard, as often as it takes. Returns who answered. */
+    /** Asks the primary of a shard, with retries. Returns the connection that answered. */
     private NodeReads ask(String shard, Supplier<List<Ask>> asks, String command) throws InterruptedException {
         Retries retries = new Retries(side);
         while (true) {

@@ -4,7 +4,7 @@ import dev.lockstep.sync.internal.key.HashKey;
 import dev.lockstep.sync.internal.key.SipHash;
 import java.nio.ByteBuffer;
 
-/** Makes elements of names and bodies as they arrive, each in one or more pieces. Not thread-safe. */
+/** Hashes the names and bodies of elements as they arrive, each in one or more pieces. Not thread-safe. */
 final class Feed {
 
     private final SipHash name;
@@ -19,12 +19,11 @@ final class Feed {
         this.elements = elements;
     }
 
-    /** Who takes the elements from now on. */
+    /** Sends the following elements to another sink. */
     void into(Elements next) {
         elements = next;
     }
 
-    /** A piece of the name. */
     Feed name(ByteBuffer piece) {
         name.add(piece.remaining());
         name.add(piece);
@@ -38,25 +37,22 @@ final class Feed {
         return this;
     }
 
-    /** A piece of the body. */
     Feed body(ByteBuffer piece) {
         body.add(piece.remaining());
         body.add(piece);
         return this;
     }
 
-    /** A number in the body. */
     Feed body(long number) {
         body.add(number);
         return this;
     }
 
-    /** See {@link Elements#delivered}. */
     void delivered(long times) {
         elements.delivered(times);
     }
 
-    /** The element is complete. */
+    /** Completes the element, and passes it on. */
     void end(Part part) {
         name.finish();
         body.finish();

@@ -10,7 +10,7 @@ import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One key being read on one side, round after round: its type and expiry, its size, then its value. Not thread-safe.
+ * Reads one key on one side, in rounds: its type and expiry, its size, then its value. Not thread-safe.
  *
  * @param <E> what takes the elements
  */
@@ -19,11 +19,11 @@ final class KeyReading<E extends Elements> {
     private static final Map<String, String> LENGTH =
             Map.of("list", "LLEN", "set", "SCARD", "hash", "HLEN", "zset", "ZCARD", "stream", "XLEN");
 
-    /** Elements that are told apart in one reading. */
+    /** How many elements one reading deduplicates. */
     private static final int SHARE = 200_000;
 
     private static final long SHORT = 64;
-    /** For a server that does not tell: pages are then of few elements. */
+    /** The assumed size of an element if the server does not report sizes. Pages then have few elements. */
     private static final long ELEMENT_BYTES = 4 << 10;
 
     private final byte[] key;
@@ -65,7 +65,7 @@ final class KeyReading<E extends Elements> {
         return new KeyReading<>(key, hashKey, sinks, false);
     }
 
-    /** The same that has not begun. */
+    /** A new reading of the same key. */
     KeyReading<E> fresh() {
         return new KeyReading<>(key, hashKey, sinks, whole);
     }
@@ -74,7 +74,7 @@ final class KeyReading<E extends Elements> {
         return key;
     }
 
-    /** What to ask next, when all that was asked before has been answered; nothing once all was read. */
+    /** The next commands, once the previous ones are answered; empty when everything was read. */
     List<Ask> next(ServerTraits traits) {
         if (type == null) {
             relative = !traits.absoluteExpiry();
@@ -171,7 +171,7 @@ final class KeyReading<E extends Elements> {
         };
     }
 
-    /** Whether the server's clock is wanted, around what is asked next. */
+    /** Whether the server's clock must be read before and after the next commands. */
     boolean wantsClock() {
         return type == null;
     }
@@ -182,12 +182,12 @@ final class KeyReading<E extends Elements> {
         expires = relative ? Expiry.in(expiry, before, after) : Expiry.at(expiry);
     }
 
-    /** About how much the next answers bring. */
+    /** The estimated size of the next replies. */
     long expectedBytes() {
         return content == null ? SHORT : content.expectedBytes();
     }
 
-    /** How many elements, of a string how many bytes, it has. */
+    /** How many elements were read; bytes for a string. */
     long told() {
         return content == null ? 0 : content.told();
     }
@@ -196,7 +196,6 @@ final class KeyReading<E extends Elements> {
         return elements;
     }
 
-    /** Without its content. */
     boolean isAbsent() {
         return KeyState.NONE.equals(type) || expiry == -2;
     }
@@ -213,12 +212,12 @@ final class KeyReading<E extends Elements> {
         return readAt;
     }
 
-    /** Whether it was read: not so if it kept changing its type or place, or is too large to be compared. */
+    /** False if the key kept changing its type or its node, or is too large to compare. */
     boolean isWhole() {
         return type != null && !unreadable;
     }
 
-    /** There is no such key, nor could there be. */
+    /** Marks the key as absent, because this side lacks its database. */
     void absent() {
         type = KeyState.NONE;
         readAt = Long.MIN_VALUE;

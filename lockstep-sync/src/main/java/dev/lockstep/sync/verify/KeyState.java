@@ -9,7 +9,7 @@ import java.util.Set;
  * @param type as the server names it; {@code none} if there is no such key
  * @param content the digest of its value
  * @param readAt what the server's clock said in milliseconds
- * @param steady whether it could be read as a whole: not so if it kept changing its type or its place meanwhile
+ * @param steady whether it could be read as a whole: false if it kept changing its type or its node meanwhile
  */
 record KeyState(String type, Expiry expiry, Tally content, long readAt, boolean steady) {
 
@@ -19,7 +19,7 @@ record KeyState(String type, Expiry expiry, Tally content, long readAt, boolean 
         return type.equals(NONE);
     }
 
-    /** In what the two sides of a key differ; in nothing also if the one that has it no more let it expire. */
+    /** How the two sides of a key differ. A key that is missing on one side because it has expired there does not differ. */
     static Set<Difference.Kind> differences(KeyState source, KeyState target) {
         EnumSet<Difference.Kind> kinds = EnumSet.noneOf(Difference.Kind.class);
         if (source.isAbsent() || target.isAbsent()) {

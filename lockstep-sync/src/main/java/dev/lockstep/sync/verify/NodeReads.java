@@ -33,7 +33,7 @@ final class NodeReads implements AutoCloseable {
 
     /** The first version with a stream's counters. */
     private static final int COUNTERS_SINCE = 700;
-    /** The first one that tells its replicas how many entries a group has read. */
+    /** The first version that replicates how many entries a group has read. */
     private static final int READ_COUNTS_SINCE = 702;
 
     private final NodeAddress address;
@@ -50,7 +50,7 @@ final class NodeReads implements AutoCloseable {
     }
 
     /**
-     * Connects, and asks the server who it is and what it can tell.
+     * Connects, and asks for the server's run id and the commands that it supports.
      *
      * @throws RedisException if it cannot be reached, does not answer in time, or refuses
      */
@@ -101,7 +101,7 @@ final class NodeReads implements AutoCloseable {
                 "PEXPIRETIME",
                 "HPEXPIRETIME",
                 "FUNCTION");
-        // Where it is known (since 7.2), reading then leaves access times as they are, by which servers evict
+        // Since 7.2 this keeps reads from changing the access times, by which servers evict.
         Ask noTouch = Ask.ifAllowed((text, depth, index) -> {}, "CLIENT", "NO-TOUCH", "ON");
         ask(List.of(server, commands, noTouch));
         for (Ask asked : List.of(server, commands)) {
@@ -171,7 +171,7 @@ final class NodeReads implements AutoCloseable {
         }
     }
 
-    /** Gives the connection up; what is unanswered ends. */
+    /** Closes the connection, which fails the unanswered commands. */
     @Override
     public void close() {
         if (closed.compareAndSet(false, true)) {

@@ -4,10 +4,10 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** The serialised form of a value whose type is not understood here. If two are alike the values are; if not, who knows. */
+/** The DUMP of a value of an unknown type. Equal dumps prove equal values; different dumps prove nothing. */
 final class OpaqueContent implements Content {
 
-    /** What is held at once at the most. */
+    /** The largest value that is read. */
     static final long MOST_BYTES = 64 << 20;
 
     /** The version and the checksum at the end of a serialised form. */

@@ -1,6 +1,6 @@
 package dev.lockstep.sync.verify;
 
-/** A part of what a key holds, which is digested by itself so that a difference can be told by its kind. */
+/** A part of a key's content with its own digest, so that a difference can be reported by its kind. */
 public enum Part {
     /** The bytes of a string, the elements of a list, set, sorted set or hash, the entries of a stream. */
     VALUE(0, Difference.Kind.VALUE),
@@ -16,7 +16,7 @@ public enum Part {
     PENDING(5, Difference.Kind.PENDING),
     /** How many entries each group has read, where it is known. */
     READ_COUNT(6, Difference.Kind.READ_COUNT),
-    /** Of which groups that is known. Where the two sides know it of others, it is not compared. */
+    /** The groups for which that count is known. The counts are not compared if the two sides know them for different groups. */
     COUNTED(7, Difference.Kind.READ_COUNT),
     /** The same entries as {@link #PENDING}, without how often each was delivered. */
     OWNER(8, Difference.Kind.PENDING);

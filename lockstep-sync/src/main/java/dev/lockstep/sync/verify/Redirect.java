@@ -4,10 +4,10 @@ import dev.lockstep.topology.NodeAddress;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A server's word that a key is elsewhere.
+ * A MOVED or ASK reply.
  *
  * @param address as the server names it; null if it does not know the name of the other server (?)
- * @param asking whether only for this once, since the slot is on its way
+ * @param asking whether it holds only for one command, because the slot is migrating
  */
 record Redirect(@Nullable NodeAddress address, boolean asking) {
 
@@ -23,7 +23,7 @@ record Redirect(@Nullable NodeAddress address, boolean asking) {
             int port = Integer.parseInt(told.substring(colon + 1));
             String host = colon <= 0 ? from.host() : told.substring(0, colon);
             NodeAddress named = new NodeAddress(host.replaceAll("[\\[\\]]", ""), port);
-            // A ? is a name that nobody knows; and no server sends on to itself, so another host uses the same port
+            // "?" is an unknown host. No server redirects to itself, so that means another host with the same port.
             boolean unknown = host.equals("?") || named.equals(from);
             return new Redirect(unknown ? null : named, asking);
         } catch (IllegalArgumentException notAnAddress) {

@@ -12,10 +12,8 @@ final class Reply extends CommandOutput<byte[], byte[], Void> {
     /** Takes the pieces of a reply, on the thread that reads the connection. */
     interface Tokens {
         /**
-         * A text.
-         *
-         * @param bytes valid only during the call; null for a null
-         * @param depth 0 for a reply that is no array, 1 within one, 2 within one in that
+         * @param bytes valid only during the call; null for a null reply
+         * @param depth 0 outside any array, 1 within an array, 2 within a nested one
          * @param index its place in its array
          */
         void text(@Nullable ByteBuffer bytes, int depth, int index);

@@ -3,10 +3,7 @@ package dev.lockstep.sync.verify;
 import dev.lockstep.sync.SyncException;
 import java.util.function.LongSupplier;
 
-/**
- * Decides how long what does not work on one side is tried again: until nothing has worked for the deployment's timeout. Not
- * thread-safe.
- */
+/** Retries failures on one side, until nothing has worked for the deployment's timeout. Not thread-safe. */
 final class Retries {
 
     private static final long PAUSE_MILLIS = 20;
@@ -21,13 +18,12 @@ final class Retries {
         this.workedAt = clock.getAsLong();
     }
 
-    /** Something worked. */
     void worked() {
         workedAt = clock.getAsLong();
     }
 
     /**
-     * Something did not work; returns when it is time to try again.
+     * Records a failure, and returns when it is time to retry.
      *
      * @throws SyncException if it was tried for long enough
      */

@@ -1,7 +1,7 @@
 package dev.lockstep.sync.verify;
 
 /**
- * The things that a server can tell and not every server can.
+ * The facts that only some servers can report.
  *
  * @param absoluteExpiry when a key expires, rather than how much is left (PEXPIRETIME, since 7.0)
  * @param fieldExpiry when a field of a hash expires (HPEXPIRETIME, since Redis 7.4 and Valkey 9.0)

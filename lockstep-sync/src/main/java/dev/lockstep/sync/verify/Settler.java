@@ -11,16 +11,19 @@ import java.util.Set;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** Looks at suspects again until they are judged. One thread runs it; any may add keys, and waits while there are many. */
+/**
+ * Reads suspect keys again until each has a verdict. One thread runs it. Any thread may add keys, and waits while too
+ * many are open.
+ */
 final class Settler {
 
-    /** Hears of each key that turned out not to be equal, on the thread that runs the settler. */
+    /** Receives each key that was not found equal, on the thread of {@link #run}. */
     interface Judgements {
         void judged(Suspect suspect, Suspect.Verdict verdict) throws InterruptedException;
     }
 
     private static final int MOST = 20_000;
-    /** Beyond so many, a key that a scan tells twice counts twice. */
+    /** Beyond so many keys, one that a scan returns twice counts twice. */
     private static final int REMEMBERED = 200_000;
 
     private static final int BATCH = 256;
@@ -33,7 +36,7 @@ final class Settler {
     private final Judgements judgements;
 
     private final PriorityQueue<Suspect> waiting = new PriorityQueue<>(Comparator.comparingLong(Suspect::nextLook));
-    /** Under judgement, or judged and not equal: a scan may tell a key twice. */
+    /** The keys that are open, or were not found equal. A scan may return a key twice. */
     private final Set<ByteBuffer> known = new HashSet<>();
 
     private int open;
@@ -47,7 +50,7 @@ final class Settler {
         this.judgements = judgements;
     }
 
-    /** Has a key looked at; waits while too many are. */
+    /** Adds a key; waits while too many are open. */
     synchronized void add(byte[] key) throws InterruptedException {
         while (open >= MOST) {
             wait();
@@ -75,7 +78,7 @@ final class Settler {
         }
     }
 
-    /** Those whose time has come; null if there is nobody left. */
+    /** The suspects that are due; null if none is left. */
     private synchronized @Nullable List<Suspect> due() throws InterruptedException {
         while (!(complete && open == 0)) {
             long now = clock.getAsLong();

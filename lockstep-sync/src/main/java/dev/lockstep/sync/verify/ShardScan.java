@@ -7,10 +7,9 @@ import java.util.ArrayList;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** The keys of one shard in one database, page by page. Each that is there all the time comes at least once. Not thread-safe. */
+/** Scans one shard's keys in one database. A key that exists throughout is returned at least once. Not thread-safe. */
 final class ShardScan {
-    /* A cursor means something only to the process that gave it. When another one has become the primary, or the same
-     * has started anew, the scan begins again. */
+    /* A cursor is valid only in the process that returned it. So the scan restarts after a failover or a restart of the primary. */
 
     private static final int PAGE = 512;
 
@@ -23,7 +22,7 @@ final class ShardScan {
     private String cursor = "0";
     private boolean ended;
 
-    /** @param match the pattern by which the server chooses; null for all keys */
+    /** @param match the pattern for MATCH; null for all keys */
     ShardScan(Side side, String shard, int database, byte @Nullable [] match) {
         this.side = side;
         this.shard = shard;
@@ -32,7 +31,7 @@ final class ShardScan {
     }
 
     /**
-     * The next keys, perhaps none; null when all have been told.
+     * The next keys, perhaps none; null at the end.
      *
      * @throws SyncException if the shard refuses, or does not answer for longer than the deployment's timeout
      */
@@ -69,7 +68,7 @@ final class ShardScan {
                 retries.failed(String.valueOf(e.getMessage()));
             }
         }
-        return null; // it gave its last slot away and left; whoever sweeps looks for them where they are now
+        return null; // the shard gave away its last slot and left; KeyScan scans the moved slots again
     }
 
     private static final class Page implements Reply.Tokens {

@@ -34,7 +34,7 @@ final class Side implements AutoCloseable {
     private final Deployment deployment;
     private final LongSupplier clock;
     private final RedisClient client;
-    /** Null for a replica that is read from as it is: it has neither shards nor a successor. */
+    /** Null for a single replica that is read directly: it has neither shards nor failovers. */
     private final @Nullable TopologyWatcher watcher;
 
     private final Set<Integer> databases = ConcurrentHashMap.newKeySet();
@@ -114,7 +114,7 @@ final class Side implements AutoCloseable {
         return clock;
     }
 
-    /** How long something that does not work is tried again. */
+    /** How long failures are retried. */
     Duration patience() {
         return deployment.timeout();
     }
@@ -150,7 +150,7 @@ final class Side implements AutoCloseable {
         return owners;
     }
 
-    /** A connection to whoever is the primary of a shard now. */
+    /** A connection to the current primary of a shard. */
     NodeReads primary(String shard, int database) throws InterruptedException {
         return node(addressOf(shard), database);
     }
@@ -167,7 +167,7 @@ final class Side implements AutoCloseable {
         throw new RedisException("the shard " + name + " has no primary");
     }
 
-    /** Where a key is. */
+    /** The primary that owns a key. */
     NodeAddress route(byte[] key) {
         if (watcher == null) {
             return deployment.seeds().get(0);
@@ -181,13 +181,13 @@ final class Side implements AutoCloseable {
         return shard.primary().address();
     }
 
-    /** The address by which a server is reached that others name so. */
+    /** Translates an address that a server announced into one that this process can reach. */
     NodeAddress translated(NodeAddress told) {
         NodeAddress reached = deployment.addressTranslation().apply(told);
         return watcher == null ? reached : watcher.known(reached);
     }
 
-    /** A server did not do as expected: whoever watches the deployment looks at it. */
+    /** Makes the watcher check a server that behaved unexpectedly. */
     void suspect(NodeAddress node, String why) {
         if (watcher != null) {
             watcher.suspect(node, why);
@@ -215,7 +215,7 @@ final class Side implements AutoCloseable {
         }
     }
 
-    /** Gives up the connections to one database. */
+    /** Closes the connections to one database. */
     void leave(int database) {
         synchronized (nodes) {
             nodes.entrySet().removeIf(entry -> {

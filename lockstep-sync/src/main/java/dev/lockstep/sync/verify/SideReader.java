@@ -15,11 +15,10 @@ import org.jspecify.annotations.Nullable;
 
 /** Reads many keys of one database of one side together: in rounds, each of which is one batch of commands per server. Thread-safe. */
 final class SideReader {
-    /* Whatever goes wrong with a key, be it that its slot has moved, that its server is lost, or that the key changes its
-     * type while it is read, has it read again from the beginning where it is now. What goes wrong on and on ends the run,
-     * since nothing is said of a key that was not read. */
+    /* If a key's slot moves, its server is lost, or its type changes during the reading, the key is read again from the beginning
+     * at its current node. A lasting failure ends the run, since an unread key cannot be judged. */
 
-    /** Of what is asked for at once; a key that is read by itself may take a page more. */
+    /** The most bytes that one round asks for. The last key may add one page. */
     private static final long ROUND_BYTES = 2 << 20;
 
     private static final int MOST_RESTARTS = 8;
@@ -37,7 +36,7 @@ final class SideReader {
         this.hashKey = hashKey;
     }
 
-    /** A key on its way. */
+    /** A key that is being read. */
     private static final class Pending {
         KeyReading<?> reading;
         int restarts;
@@ -51,14 +50,14 @@ final class SideReader {
             this.reading = reading;
         }
 
-        /** From the beginning, with nothing that a late answer could still reach. */
+        /** Restarts with a new reading, which late replies cannot reach. */
         void again(@Nullable Redirect to) {
             reading = reading.fresh();
             redirect = to;
         }
     }
 
-    /** What there is under each of the keys, in their order. */
+    /** The states of the keys, in their order. */
     List<KeyState> states(List<byte[]> keys) throws InterruptedException {
         List<KeyState> states = new ArrayList<>(keys.size());
         for (KeyReading<Tally> reading : read(keys, key -> new Tally(key.hash()))) {
@@ -68,7 +67,7 @@ final class SideReader {
         return states;
     }
 
-    /** Which of the keys there are not. */
+    /** The keys that do not exist. */
     List<byte[]> missing(List<byte[]> keys) throws InterruptedException {
         List<KeyReading<Nothing>> readings = new ArrayList<>(keys.size());
         keys.forEach(key -> readings.add(KeyReading.ofPresence(key, hashKey, unused -> new Nothing())));
@@ -124,7 +123,7 @@ final class SideReader {
         }
     }
 
-    /** Takes everybody as far as one batch brings him. Returns what stood in the way; null if nothing did. */
+    /** Advances the keys by one batch of commands. Returns a failure as text; null if there was none. */
     private @Nullable String round(List<Pending> left) throws InterruptedException {
         String trouble = null;
         Map<NodeAddress, List<Pending>> batches = new LinkedHashMap<>();
@@ -214,7 +213,7 @@ final class SideReader {
         return trouble;
     }
 
-    /** What became of one key's commands. */
+    /** Handles the error replies to one key's commands. Returns a failure as text; null if there was none. */
     private @Nullable String judge(NodeAddress address, Pending pending, List<Pending> finished) {
         String refusal = null;
         String command = "";
@@ -255,7 +254,7 @@ final class SideReader {
                 "The " + side + " cannot be read: " + address + " answers " + command + " with " + refusal + next);
     }
 
-    /** It holds something else than a moment ago. */
+    /** Whether the key's type or content changed during the reading. */
     private static boolean hasChanged(String refusal) {
         return refusal.startsWith("WRONGTYPE")
                 || refusal.startsWith("NOGROUP")
@@ -271,7 +270,7 @@ final class SideReader {
                 || refusal.startsWith("BUSY");
     }
 
-    /** What the server's clock says. */
+    /** Reads the server's clock. */
     private static final class Clock {
         private static final long MICROS_PER_MILLI = 1_000;
         private long millis;

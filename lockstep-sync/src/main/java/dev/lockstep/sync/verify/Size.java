@@ -1,16 +1,16 @@
 package dev.lockstep.sync.verify;
 
 /**
- * The size of a value, as far as the server tells.
+ * The size of a value, as far as the server reports it.
  *
  * @param bytes what it takes in the server's memory, roughly
  */
 record Size(long elements, long bytes) {
 
-    /** What one answer brings, unless a single element is larger. */
+    /** The size of one reply, unless a single element is larger. */
     static final int PAGE_BYTES = 256 << 10;
 
-    /** What is asked for as a whole. */
+    /** A value up to this size is read with one command. */
     private static final int SMALL_BYTES = 64 << 10;
 
     private static final int MOST_PER_PAGE = 5_000;

@@ -43,7 +43,7 @@ final class SortedSetContent implements Content {
         at++;
     }
 
-    /** A number: servers of different versions write the same one with more or fewer digits. */
+    /** Parses a score, since servers of different versions print the same one with more or fewer digits. */
     static double score(String text) {
         return switch (text) {
             case "inf" -> Double.POSITIVE_INFINITY;

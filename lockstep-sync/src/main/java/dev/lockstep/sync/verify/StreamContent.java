@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** A stream: what it says of itself, its entries, its groups, their consumers and what is pending. Not idle times. */
+/** Reads a stream: its metadata, entries, groups, consumers and pending entries, but no idle times. */
 final class StreamContent implements Content {
 
     static final List<String> MARKS = List.of("last-generated-id", "max-deleted-entry-id", "entries-added");
@@ -104,7 +104,7 @@ final class StreamContent implements Content {
         }
     }
 
-    /** What a stream says of itself, as names and values at one depth. */
+    /** The reply to XINFO STREAM: names and values in turn. */
     private final class Marks implements Reply.Tokens {
 
         private final Set<String> wanted;

@@ -4,22 +4,20 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/** A key whose two sides were not alike, and what to think of it from one look to the next. Not thread-safe. */
+/** A key whose two sides differed, with its state from one reading to the next. Not thread-safe. */
 final class Suspect {
-    /* The two sides are not read at the same moment, and a copy lags. So two readings that differ prove nothing while
-     * somebody writes. What proves a difference is that both sides stay as they are, and unlike, for longer than the copy
-     * lags: for a fifth of the patience. A key that will not stay as it is for that long, until the patience is over, is
-     * not judged. */
+    /* The two sides are not read at the same moment, and a copy lags. So different readings prove nothing while a client writes. A
+     * difference is proved when both sides stay unchanged and different for longer than the copy lags: a fifth of the patience. A
+     * key that keeps changing until the patience is over is unsettled. */
 
-    /** What to think of it. */
     enum Verdict {
         /** Both sides hold the same. */
         EQUAL,
-        /** Too early to tell. */
+        /** The key must be read again. */
         AGAIN,
         /** They differ, and stay so. */
         DIFFERENT,
-        /** It cannot be told. */
+        /** No verdict is possible. */
         UNSETTLED
     }
 
@@ -38,7 +36,7 @@ final class Suspect {
     private @Nullable KeyState target;
     private Set<Difference.Kind> kinds = Set.of();
 
-    /** @param patience in nanoseconds: how long it may take to stay as it is */
+    /** @param patience in nanoseconds: how long the key may keep changing */
     Suspect(byte[] key, long patience, long now) {
         this.key = key;
         this.patience = patience;
@@ -49,12 +47,12 @@ final class Suspect {
         return key;
     }
 
-    /** When it is to be looked at, by the clock that {@code now} is from. */
+    /** When the next reading is due, by the clock of {@code now}. */
     long nextLook() {
         return nextLook;
     }
 
-    /** In what it differed at the last look. */
+    /** How the sides differed at the last reading. */
     Set<Difference.Kind> kinds() {
         return kinds;
     }
@@ -68,9 +66,9 @@ final class Suspect {
     }
 
     /**
-     * Takes what was read.
+     * Judges the key by a new reading.
      *
-     * @param began when it was begun to be read; a large value takes its time
+     * @param began when the reading began; a large value takes a while
      * @param now when it had been read
      */
     Verdict look(KeyState sourceNow, KeyState targetNow, long began, long now) {

@@ -14,11 +14,10 @@ import java.util.concurrent.Future;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicReference;
 
-/** All keys of one database of one side, given page by page to several threads, while slots may change their owners. */
+/** Passes all keys of one database of one side to several threads, page by page, while slots may move. */
 final class Sweep {
-    /* A scan goes through one server. Keys that move from a server that was not scanned that far to one that was already
-     * are told by neither. So the slots whose owner has changed since the beginning, or is about to, are scanned again, until
-     * none did while they were. */
+    /* Each SCAN covers one server. Both miss a key that moves from a server not yet scanned that far to one already scanned. So the
+     * slots that have moved since the beginning, or are moving, are scanned again until a pass sees no move. */
 
     /** Takes keys, on any of several threads. */
     interface Pages {
@@ -42,7 +41,7 @@ final class Sweep {
         this.threads = threads;
     }
 
-    /** Returns when all keys have been taken: the slots of which some may have been overlooked, usually none. */
+    /** Scans all keys. Returns the slots in which keys may have been missed, usually none. */
     BitSet run(Pages pages) throws InterruptedException {
         if (!side.has(database)) {
             return new BitSet();
@@ -128,7 +127,7 @@ final class Sweep {
         }
     }
 
-    /** Slots as ranges, for people. */
+    /** Slots as ranges, as text for the user. */
     static String text(BitSet slots) {
         List<String> ranges = new ArrayList<>();
         for (int from = slots.nextSetBit(0); from >= 0; ) {

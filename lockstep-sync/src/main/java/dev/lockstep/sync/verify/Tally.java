@@ -6,10 +6,9 @@ import org.jspecify.annotations.Nullable;
 
 /** The digest of what a key holds: per part, how many elements it has and the sum of their hashes. Not thread-safe. */
 final class Tally implements Elements {
-    /* A sum does not depend on the order in which hashes and sets tell their elements, which differs between servers and
-     * between encodings. Unlike an exclusive or, it is not blind to what is told twice. Where order counts, as in a list,
-     * the position is the element's name. The hash has a key that is drawn anew for each run, so nobody can prepare two
-     * values of the same sum. */
+    /* A sum does not depend on the order in which hashes and sets return their elements, which differs between servers and
+     * encodings. Unlike an exclusive or, it notices an element that is returned twice. Where order counts, as in a list, the
+     * position is the element's name. Each run has a new random hash key, so two values with the same sum cannot be prepared. */
 
     private static final int WORDS = 3;
     private static final int PARTS = Part.values().length;

@@ -7,10 +7,10 @@ import org.jspecify.annotations.Nullable;
 
 /** The fields of a hash, with their values and when they expire, or the members of a set: whole or by a scan. */
 final class UnorderedContent implements Content {
-    /* A scan tells every element that is there from its beginning to its end at least once. It may tell one twice when the
-     * table behind it shrinks meanwhile. If it told as many as there are, it told each once. If it told more, this is
-     * doubtful, and whoever reads has to tell them apart. Fields that have expired and are not removed yet are counted
-     * but not told, so that among fields that expire only a whole reading is beyond doubt. */
+    /* A scan returns every element that exists throughout at least once. It may return one twice if the hash table shrinks
+     * meanwhile. If it returned as many elements as the value has, it returned each once. If it returned more, the reader must
+     * deduplicate them. Expired fields that are not removed yet are counted but not returned. So if fields expire, only a reading
+     * with one command is free of doubt. */
 
     private final byte[] key;
     private final boolean hash;

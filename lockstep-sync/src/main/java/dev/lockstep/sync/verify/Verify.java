@@ -16,17 +16,17 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.LongSupplier;
 
 /**
- * A comparison of two deployments, whatever kind and sharding each has: whether the target holds exactly the keys of the
- * source, with the same values, types and expiry times. It only reads.
+ * A comparison of two deployments, whatever kind and sharding each has: whether the target holds exactly the keys of the source,
+ * with the same values, types and expiry times. It only reads.
  *
  * <pre>{@code
  * VerifyResult result = Verify.between(source, target).run();
  * }</pre>
  *
- * <p>Both sides may be written to meanwhile. What differs is looked at again until neither side has changed for a fifth of
- * the {@link #patience}, so a copy may lag by no more than that; a key that changes all the time is unsettled.
+ * <p>Both sides may be written to meanwhile. A key that differs is read again until neither side has changed for a fifth of the
+ * {@link #patience}, so a copy may lag by no more than that; a key that changes all the time is unsettled.
  *
- * <p>Left out are keys that begin with {@code lockstep:ck:}, the checkpoints of a copy, and what is a server's own affair:
+ * <p>It ignores the keys that begin with {@code lockstep:ck:}, which are the checkpoints of a copy, and a server's internals:
  * encodings, access times, idle times of consumers. Not thread-safe; may run several times.
  */
 public final class Verify {
@@ -48,7 +48,7 @@ public final class Verify {
         return new Verify(source, target);
     }
 
-    /** Looks only at keys that match one of these patterns, as {@code KEYS} takes them; at all if there is none. */
+    /** Compares only keys that match one of these patterns, as {@code KEYS} takes them; all if there is none. */
     public Verify include(String... patterns) {
         settings = settings.withFilter(
                 new KeyFilter(globs(patterns), settings.filter().exclude()));
@@ -84,7 +84,7 @@ public final class Verify {
     }
 
     /**
-     * How many keys per second are read of each side at the most; 0, as if not set, for no limit.
+     * The most keys per second that are read from each side. 0, the default, means no limit.
      *
      * @throws IllegalArgumentException if it is negative
      */
@@ -97,7 +97,7 @@ public final class Verify {
     }
 
     /**
-     * How many keys are named at the most that differ, and how many that are unsettled; 100 if not set. All are counted.
+     * How many differing keys, and how many unsettled ones, the result names at most; 100 if not set. All are counted.
      *
      * @throws IllegalArgumentException if it is negative
      */
@@ -110,8 +110,8 @@ public final class Verify {
     }
 
     /**
-     * How long a key may take until neither side of it changes any more; 10 s if not set. A key that stays unlike for a
-     * fifth of it differs: so it is to be five times as long as the target may lag.
+     * How long a key may keep changing on either side; 10 s if not set. A key differs if it stays unchanged and different for a
+     * fifth of this time. So set it to five times the lag that the target may have.
      *
      * @throws IllegalArgumentException if it is not positive
      */
@@ -123,18 +123,17 @@ public final class Verify {
         return this;
     }
 
-    /** Whoever wants to know how it goes on. */
+    /** The listener for the progress. */
     public Verify listener(VerifyListener listener) {
         this.listener = listener;
         return this;
     }
 
     /**
-     * Compares, on this thread and some of its own; when it returns or fails, nothing is left of it.
+     * Compares, on this thread and some of its own; no thread or connection outlives the call.
      *
      * @throws TopologyException if no verified primary of one of them can be found
-     * @throws SyncException if a server refuses what has to be asked, or does not answer for longer than its deployment's
-     *     timeout
+     * @throws SyncException if a server refuses what has to be asked, or does not answer for longer than its deployment's timeout
      * @throws InterruptedException if this thread is interrupted, which is how to stop it
      */
     public VerifyResult run() throws InterruptedException {

@@ -1,9 +1,9 @@
 package dev.lockstep.sync.verify;
 
-/** Is told how a comparison goes on. */
+/** Receives the progress of a comparison. */
 @FunctionalInterface
 public interface VerifyListener {
 
-    /** Where it stands, about four times a second, on the thread that runs it. What is thrown here ends the run. */
+    /** Called about four times a second, on the thread that runs the comparison. An exception ends the run. */
     void onProgress(VerifyProgress now);
 }

@@ -5,7 +5,7 @@ import java.time.Duration;
 /**
  * The progress of a comparison.
  *
- * @param database whose keys are looked at, by the number that it has at the source
+ * @param database the source's number of the database that is being compared
  * @param keys how many keys were looked at in this phase and database so far; a key may count twice
  * @param total about how many there are; keys that are left out are among them
  * @param differing how many keys differ, as far as known
@@ -22,7 +22,7 @@ public record VerifyProgress(
         COMPARE,
         /** The target is searched for keys that the source does not have. */
         EXTRA,
-        /** What differed is looked at until it stays so or does no more. */
+        /** Keys that differed are read again until each has a verdict. */
         SETTLE
     }
 }

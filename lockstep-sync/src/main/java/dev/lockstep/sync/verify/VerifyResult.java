@@ -9,8 +9,8 @@ import java.util.List;
  * @param keys how many keys of the source were compared
  * @param differing how many keys differ
  * @param unsettled how many keys could not be judged
- * @param differences keys that differ, as many as were to be named, in no particular order
- * @param unsettledKeys keys that could not be judged, as many as were to be named, and what differed last
+ * @param differences keys that differ, up to the limit of {@link Verify#named}, in no particular order
+ * @param unsettledKeys keys that could not be judged, up to the limit of {@link Verify#named}, and what differed last
  * @param functions what differs between the functions of both sides, in words
  * @param doubts why keys may have been overlooked, in words; usually none
  * @param elapsed how long it took
@@ -25,11 +25,11 @@ public record VerifyResult(
         List<String> doubts,
         Duration elapsed) {
 
-    /** What to think of the target. */
+    /** The verdict on the target. */
     public enum Verdict {
-        /** It holds exactly what the source holds. */
+        /** The target holds exactly what the source holds. */
         EQUAL,
-        /** It does not. */
+        /** The target differs from the source. */
         DIFFERENT,
         /** Nothing was found that surely differs, but not everything could be judged. */
         UNSETTLED
@@ -42,7 +42,7 @@ public record VerifyResult(
         doubts = List.copyOf(doubts);
     }
 
-    /** What to think of the target. */
+    /** The verdict on the target. */
     public Verdict verdict() {
         if (differing > 0 || !functions.isEmpty()) {
             return Verdict.DIFFERENT;

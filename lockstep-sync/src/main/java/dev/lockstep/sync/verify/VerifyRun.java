@@ -25,10 +25,10 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** One comparison from its beginning to its end. Belongs to the thread that runs it, which also tells how it goes on. */
+/** One comparison from its beginning to its end. Belongs to the thread that runs it, which also reports its progress. */
 final class VerifyRun implements AutoCloseable {
-    /* Per database: every key of the source is read on both sides and compared by digests. Then the target is searched
-     * for keys that the source does not have. Whatever seems to differ goes to the settler, which alone judges. */
+    /* Per database: every key of the source is read on both sides and compared by digests. Then the target is searched for keys
+     * that the source does not have. Each key that seems to differ goes to the SuspectJudge, which alone gives verdicts. */
 
     private static final long TICK_MILLIS = 250;
 
@@ -44,7 +44,7 @@ final class VerifyRun implements AutoCloseable {
     private final AtomicLong keys = new AtomicLong();
     private final AtomicLong differing = new AtomicLong();
     private final AtomicLong unsettled = new AtomicLong();
-    /** By the settler's thread while it runs. */
+    /** Written only by the judge's thread while that runs. */
     private final List<Difference> differences = new ArrayList<>();
 
     private final List<Difference> unsettledKeys = new ArrayList<>();
@@ -97,7 +97,7 @@ final class VerifyRun implements AutoCloseable {
                 elapsed());
     }
 
-    /** What is compared with itself is equal, whatever the other deployment holds that was meant. */
+    /** A deployment that is compared with itself is always equal, which would hide a wrong URI. */
     private void checkApart(List<DatabasePair> named, Facts here, Facts there) throws InterruptedException {
         boolean sameDatabases = named.stream().allMatch(pair -> pair.source() == pair.target());
         if (sameDatabases && !Collections.disjoint(here.processes(), there.processes())) {
@@ -176,7 +176,7 @@ final class VerifyRun implements AutoCloseable {
                 phase, pair.source(), keys.get(), total, differing.get(), unsettled.get(), settler.open(), elapsed());
     }
 
-    /** Waits for the work, and tells meanwhile how it goes on; that the settler failed ends it as well. */
+    /** Waits for the work, and reports the progress meanwhile. A failure of the judge ends the wait too. */
     private <T> T await(Future<?> settling, Future<T> work, Supplier<VerifyProgress> now) throws InterruptedException {
         try {
             while (true) {

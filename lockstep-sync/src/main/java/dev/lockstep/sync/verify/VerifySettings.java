@@ -9,7 +9,7 @@ import java.util.Set;
  *
  * @param databases by number; none for all that have keys
  * @param rate keys per second at the most; 0 for no limit
- * @param named how many keys are named at the most that differ, and as many that are unsettled
+ * @param named how many differing keys, and how many unsettled ones, are named at most
  * @param patience how long a key may take to settle
  */
 record VerifySettings(KeyFilter filter, Set<Integer> databases, long rate, int named, Duration patience) {

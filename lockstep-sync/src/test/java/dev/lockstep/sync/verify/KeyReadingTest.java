@@ -9,7 +9,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** What is asked about one key, answered by hand: a server tells an element twice only when it likes to. */
+/** What is asked about one key, answered by hand: a real server cannot be made to return an element twice. */
 class KeyReadingTest {
 
     private static final ServerTraits TRAITS = new ServerTraits(true, false, true, true, true);

@@ -69,7 +69,7 @@ final class Writes implements AutoCloseable {
         return runAt(words.length > 1 ? words[1] : "", words);
     }
 
-    /** A command whose key stands elsewhere. */
+    /** A command whose key is at another position. */
     List<Object> runAt(Object key, Object... words) {
         CommandArgs<byte[], byte[]> args = new CommandArgs<>(ByteArrayCodec.INSTANCE);
         for (int i = 1; i < words.length; i++) {

@@ -9,20 +9,20 @@ import java.util.Set;
 import java.util.function.IntPredicate;
 
 /**
- * The units of one source shard that the target does not hold yet: a queue for each target slot, in order, and how far all of
- * them have come. Confined to one thread.
+ * The units of one source shard that the target does not hold yet, in one ordered queue for each target slot.
+ * Confined to one thread.
  *
  * <p>A target that is not sharded has one queue, that of slot 0.
  */
 public final class ApplyQueue {
-    /* Each slot of the target carries a checkpoint, written in the same transaction as the data: the end of the last unit
-     * that the slot holds. Slots commit independently of each other, so after a crash they stand at different places, and
-     * the stream is read again from the furthest place that all of them have passed, the frontier. What a slot already holds
-     * is recognised by its checkpoint and skipped. So nothing is lost and nothing done twice, whatever died in between.
+    /* Each slot of the target has a checkpoint, written in the same transaction as the data: the end of the last unit that the slot
+     * holds. Slots commit independently, so after a crash their checkpoints differ. The stream is then read again from the
+     * frontier, the highest offset that all slots have passed. A slot skips the units up to its checkpoint. So no unit is lost or
+     * applied twice, whichever process died.
      *
-     * A slot has one transaction under way at a time. If a second one were sent behind it and the first refused, say for
-     * want of memory, the second would be executed and its checkpoint would claim what the first had brought. Meanwhile the
-     * slot gathers, and what has gathered goes together. */
+     * A slot has only one transaction in flight. Otherwise the target could refuse the first, say for lack of memory,
+     * and execute the second, whose checkpoint would claim the first one's data. Commands that arrive meanwhile go
+     * together into the next transaction. */
 
     /** Commands of a unit that belong to one slot. */
     private record Part(Pending unit, List<TargetCommand> commands, int bytes) {}
@@ -51,11 +51,7 @@ public final class ApplyQueue {
         }
     }
 
-    /**
-     * What is to be committed to one slot together.
-     *
-     * @param end the checkpoint that goes with it
-     */
+    /** The commands that one slot commits together, with {@code end} as their checkpoint. */
     record Transaction(int slot, List<TargetCommand> commands, long end, int parts) {}
 
     private final Map<Integer, SlotQueue> queues = new HashMap<>();
@@ -67,14 +63,14 @@ public final class ApplyQueue {
 
     /**
      * @param frontier the offset up to which all slots hold everything
-     * @param mostCommands of several units that one transaction takes; a unit is never divided
+     * @param mostCommands how many commands of several units one transaction takes; a unit is never divided
      */
     public ApplyQueue(long frontier, int mostCommands) {
         this.frontier = frontier;
         this.mostCommands = mostCommands;
     }
 
-    /** The target says that a slot holds everything up to an offset. To be told before the first unit. */
+    /** Sets a slot's checkpoint as read from the target. Call it before the first unit. */
     public void holds(int slot, long offset) {
         queues.put(slot, new SlotQueue(slot, offset));
     }
@@ -96,8 +92,8 @@ public final class ApplyQueue {
     }
 
     /**
-     * Takes one step of a unit that has several. The stream cannot be read again from there, so the frontier does not stop there:
-     * the unit's end has to be added too.
+     * Takes one step of a unit that has several. The stream cannot resume within a unit, so the frontier does not stop there. The
+     * caller must add the unit's end too.
      *
      * @param end an offset within the unit, beyond that of all before it
      */
@@ -129,7 +125,7 @@ public final class ApplyQueue {
     }
 
     /**
-     * The next transactions for a node, at most one for each slot and so many bytes that the last one goes beyond the bound.
+     * The next transactions for a node, at most one for each slot. Only the last one may exceed the bound on bytes.
      *
      * @param owned whether a slot is the node's
      */
@@ -160,7 +156,7 @@ public final class ApplyQueue {
         return taken;
     }
 
-    /** A transaction that was taken is held by its slot. */
+    /** Records that the target has committed a transaction from {@link #take}. */
     void committed(Transaction transaction) {
         SlotQueue queue = queues.get(transaction.slot());
         if (queue == null || !queue.underWay) {
@@ -187,17 +183,17 @@ public final class ApplyQueue {
         return frontier;
     }
 
-    /** The size of what waits or is under way. */
+    /** The size of what waits or is in flight. */
     long bytes() {
         return bytes;
     }
 
-    /** How many units wait or are under way. */
+    /** How many units wait or are in flight. */
     int units() {
         return units.size();
     }
 
-    /** Whether nothing of these slots waits or is under way. */
+    /** Whether nothing of these slots waits or is in flight. */
     boolean isEmpty(Set<Integer> slots) {
         for (int slot : slots) {
             SlotQueue queue = queues.get(slot);
@@ -208,7 +204,7 @@ public final class ApplyQueue {
         return true;
     }
 
-    /** Whether nothing waits or is under way. */
+    /** Whether nothing waits or is in flight. */
     boolean isEmpty() {
         return units.isEmpty();
     }

@@ -15,7 +15,7 @@ import org.jspecify.annotations.Nullable;
 /**
  * Commands of a snapshot's keys that go to one node together, and where in the snapshot each came from.
  *
- * <p>Filled by one thread; then told the replies on the connection's event loop.
+ * <p>One thread fills it. It then receives the replies on the connection's event loop.
  */
 final class Batch implements Consumer<Reply> {
 
@@ -37,7 +37,7 @@ final class Batch implements Consumer<Reply> {
 
     /**
      * @param from the place of the first key
-     * @param room for how many bytes at first
+     * @param room the initial size of the buffer in bytes
      */
     Batch(Outlet to, long from, int room) {
         this.to = to;
@@ -72,7 +72,7 @@ final class Batch implements Consumer<Reply> {
         places[count++] = place;
     }
 
-    /** A string to be set together with others of its slot. */
+    /** Adds a string to the MSET of its slot. */
     void string(long place, int itsSlot, RdbString key, RdbString value) {
         if (itsSlot != slot) {
             endStrings();
@@ -96,7 +96,7 @@ final class Batch implements Consumer<Reply> {
         }
     }
 
-    /** Hands over what has been written since the last time, for whoever sends it. */
+    /** Hands over the bytes written since the last call. The caller sends them. */
     ByteBuf part() {
         endStrings();
         ByteBuf part = bytes();
@@ -117,7 +117,7 @@ final class Batch implements Consumer<Reply> {
         return bytes;
     }
 
-    /** Gives back what will not be sent, and no more is written. */
+    /** Releases the unsent bytes. Nothing may be written afterwards. */
     void discard() {
         if (bytes != null) {
             bytes.release();
@@ -138,7 +138,6 @@ final class Batch implements Consumer<Reply> {
         }
     }
 
-    /** Whether all of it has been answered. */
     boolean isDone() {
         return done;
     }

@@ -25,32 +25,28 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
-/**
- * The carrying out of what concerns several slots of the target at once, such as a key that is renamed into another slot.
- * Confined to one thread.
- */
+/** Applies commands that concern several slots of the target, such as a RENAME into another slot. Confined to one thread. */
 public final class CrossSlots {
-    /* A target commits one slot at a time. So such a step is taken in parts, each with a checkpoint of its own, in an order
-     * in which nothing is ever missing: first what is written is made, from what the target itself holds, then what is gone
-     * is removed. Everything before the step has been applied to its slots by then, and nothing behind it is, so what is read
-     * there is what the source had. If it breaks off between two parts, the checkpoints say which have been taken; the others
-     * find what they need where it was.
+    /* A target commits one slot at a time. So such a step is applied in parts, each with its own checkpoint, in an order that never
+     * loses data: first the destination is written from what the target holds, then the origin is removed. At that time the slots
+     * hold everything before the step and nothing after it, so they have the values that the source had. After a crash between two
+     * parts, the checkpoints say which parts are done. The others still find their input.
      *
-     * What another slot has to give travels as DUMP gives it, under a name of ours in the slot where it is needed, for no
-     * longer than the transaction. A reader may see one part and not yet the other. */
+     * A value from another slot is moved by DUMP and RESTORE to a temporary key in the slot that needs it. That key lasts only for
+     * the transaction. A reader of the target may see one part without the other. */
 
-    /** The parts of one step, as they are taken. */
+    /** Tracks and commits the parts of one step. */
     interface Parts {
-        /** Goes on to the next part; false if its slot holds it already. */
+        /** Advances to the next part; false if its slot holds it already. */
         boolean next(int slot);
 
-        /** Whether a slot holds the part at hand, or what comes behind it. */
+        /** Whether a slot holds the current part, or a later one. */
         boolean isPast(int slot);
 
-        /** Commits the part at hand. */
+        /** Commits the current part, and waits for that. */
         void commit(int slot, List<TargetCommand> commands) throws Setback, InterruptedException;
 
-        /** Has the part at hand committed before anything that comes behind it in its slot. */
+        /** Queues the current part, ahead of everything later in its slot. */
         void commitLater(int slot, List<TargetCommand> commands);
     }
 
@@ -106,7 +102,7 @@ public final class CrossSlots {
         });
     }
 
-    /** What holds something that came behind the flush has been flushed; what does not may be flushed again. */
+    /** A slot that holds a later write has been flushed already. Any other slot can safely be flushed again. */
     private void flush(BitSet which, int database, Parts parts) throws Setback, InterruptedException {
         parts.next(0);
         BitSet left = (BitSet) which.clone();
@@ -118,7 +114,7 @@ public final class CrossSlots {
         new Sweep(outlets, left, selection).all(database);
     }
 
-    /** A slot that has to give something must not have gone on without that. */
+    /** A slot that supplies a value must not be past this step, since the value may have changed. */
     private static void present(Parts parts, int slot) {
         if (parts.isPast(slot)) {
             throw new KeyDiffers("a failover of the target took back what had come from another slot");

@@ -16,7 +16,11 @@ import java.util.Arrays;
 import java.util.List;
 import java.util.function.LongSupplier;
 
-/** Keeps, in the target, the keys of one source shard that are in doubt. Confined to one thread. */
+/**
+ * Stores the {@link Doubts} of one source shard in the target. Confined to one thread.
+ *
+ * <p>Each member of the set {@link OwnKeys#DOUBTS} is the number of the source shard, the database and the key.
+ */
 public final class DoubtStore {
 
     private static final int TOGETHER = 1_000;
@@ -26,7 +30,6 @@ public final class DoubtStore {
     private final LongSupplier clock;
     private final byte[] lane;
 
-    /** @param records of the node that keeps them */
     public DoubtStore(Replies records, Replicated replicated, LongSupplier clock, int lane) {
         this.records = records;
         this.replicated = replicated;
@@ -73,7 +76,7 @@ public final class DoubtStore {
         return text;
     }
 
-    /** Remembers what has come into doubt, so that neither a crash nor a failover of the target forgets it. */
+    /** Stores the new keys in doubt, so that they survive a crash and a failover of the target. */
     void keep(Doubts doubts) throws Setback, InterruptedException {
         List<DatabaseKey> some = doubts.unwritten();
         if (!some.isEmpty()) {
@@ -82,7 +85,7 @@ public final class DoubtStore {
         }
     }
 
-    /** These are in doubt no more, and what they are was written before. */
+    /** Removes repaired keys from the set, once the replicas have their new values. */
     public void forget(List<DatabaseKey> mended) throws Setback, InterruptedException {
         if (!mended.isEmpty()) {
             replicated.await(clock);

@@ -21,20 +21,20 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The keys of one source shard that the target may hold otherwise than the source does, until they have been copied again.
- * Confined to one thread, but for {@link #report}.
+ * The keys of one source shard that may differ in the target, until they are copied again. Confined to one thread,
+ * except {@link #report}.
  */
 public final class Doubts {
-    /* A target, a primary that lets keys expire by its own clock, may have let one go that the source has renewed. Then what
-     * was made of it at the source is not what is made of it here, and the answers say so sooner or later. From then on the
-     * key is in doubt. The stream goes on, for all keys and for this one, whatever becomes of it: what is made out of a key in
-     * doubt is in doubt too, so that what is not is as exact as ever. In the end each of them is read at the source, with the
-     * offset at which it is that, and put in place when the stream has come as far: see Mending.
+    /* The target is a primary that expires keys by its own clock, so it may have expired a key that the source renewed. Later
+     * commands then have other effects than at the source, which their replies show sooner or later. From then on the key is in
+     * doubt. The stream continues for all keys, including this one. A key that is computed from a key in doubt is in doubt too, so
+     * all other keys stay exact. In the end KeyRepair reads each such key at the source, with the offset of that value, and writes
+     * it when the stream reaches that offset.
      *
-     * They are remembered in the target before the place is remembered from where the stream would be read again. Units that
-     * are read once more, and that a slot holds already, spread doubts as they did the first time. */
+     * The keys are stored in the target before the offset from which the stream would be read again. A unit that is read again, and
+     * that its slot holds already, spreads doubt as it did the first time. */
 
-    /** Beyond that a whole new copy is cheaper, and the memory is wanted for other things. */
+    /** With more keys a full copy is cheaper, and needs less memory. */
     static final int MOST = 200_000;
 
     private static final Set<ReplicatedCommand> RENEWALS = Set.of(
@@ -45,12 +45,12 @@ public final class Doubts {
     private static final int MOST_LOGGED = 10;
     private static final Logger LOG = LoggerFactory.getLogger(Doubts.class);
 
-    /** In the order in which they came, with the offset up to which the target held everything then. */
+    /** In order of insertion, each with the frontier at that time. */
     private final Map<DatabaseKey, Long> keys = new LinkedHashMap<>();
 
     private long frontier;
     private final List<DatabaseKey> unwritten = new ArrayList<>();
-    /** Fields of hashes that are all that is in doubt of them: some servers name ones that have never been there. */
+    /** For hashes of which only some fields are in doubt. Some servers replicate the names of fields that never existed. */
     private final Map<DatabaseKey, Set<ByteBuffer>> fields = new HashMap<>();
 
     private final Queue<Report> reports = new ConcurrentLinkedQueue<>();
@@ -58,7 +58,7 @@ public final class Doubts {
     private boolean renewalsMayHaveFailed;
     private int logged;
 
-    /** @param fields all that is in doubt; null for the whole key */
+    /** @param fields the fields in doubt; null for the whole key */
     private record Report(DatabaseKey key, @Nullable Set<ByteBuffer> fields) {}
 
     /** @param selection what is copied: nothing else is in doubt */
@@ -66,7 +66,7 @@ public final class Doubts {
         this.selection = selection;
     }
 
-    /** A command had another effect than at the source. By any thread. */
+    /** Reports that a command had another effect than at the source. Any thread may call it. */
     void report(TargetCommand command, TargetCommand.Mismatch mismatch) {
         List<DatabaseKey> its = keysOf(command.database(), command.words());
         Set<ByteBuffer> some = mismatch.lacksField() ? fieldsOf(command.words()) : null;
@@ -76,7 +76,7 @@ public final class Doubts {
         }
     }
 
-    /** Those that a HPEXPIREAT names, which is the one whose answer says of each whether it is there. */
+    /** The fields of an HPEXPIREAT, the only command whose reply says for each field whether it exists. */
     private static Set<ByteBuffer> fieldsOf(Words words) {
         int at = 3;
         while (!words.is(at, "FIELDS")) {
@@ -89,7 +89,7 @@ public final class Doubts {
         return names;
     }
 
-    /** Takes what was told. */
+    /** Adds the keys that were {@link #report reported}. */
     void take() {
         for (Report next = reports.poll(); next != null; next = reports.poll()) {
             DatabaseKey key = next.key();
@@ -104,7 +104,7 @@ public final class Doubts {
         }
     }
 
-    /** The fields that are all that is in doubt of a key; null if all of it is. */
+    /** The fields in doubt; null if the whole key is. */
     @Nullable
     Set<ByteBuffer> fields(DatabaseKey key) {
         return fields.get(key);
@@ -122,8 +122,8 @@ public final class Doubts {
     }
 
     /**
-     * A command whose answer may not have been heard, since the slot held it before this life. What a renewal has found nobody
-     * knows.
+     * Handles a command that its slot held before this session, so its reply may never have been checked. A renewal may have missed
+     * its key.
      */
     void replayed(int database, Words words) {
         ReplicatedCommand command = ReplicatedCommand.of(words);
@@ -134,12 +134,12 @@ public final class Doubts {
         }
     }
 
-    /** All keys of a command, whatever it does with them. */
+    /** Puts all keys of a command in doubt, whether it reads or writes them. */
     void suspect(int database, Words words) {
         keysOf(database, words).forEach(this::add);
     }
 
-    /** If a command has to do with a key in doubt, what it changes is in doubt too. */
+    /** If a command uses a key in doubt, puts the keys that it writes in doubt too, and returns true. */
     boolean follow(int database, Words words) {
         ReplicatedCommand command = ReplicatedCommand.of(words);
         if (keys.isEmpty() || command == null) {
@@ -172,7 +172,7 @@ public final class Doubts {
         }
     }
 
-    /** What was in doubt in one of two databases is in doubt in both once they have changed places. */
+    /** After a SWAPDB, a key in doubt in one of the two databases is in doubt in both. */
     private void swap(int one, int other) {
         for (DatabaseKey key : List.copyOf(keys.keySet())) {
             if (key.database() == one || key.database() == other) {
@@ -215,31 +215,31 @@ public final class Doubts {
         return keys.size();
     }
 
-    /** The target holds the stream up to this offset, but for the keys that are in doubt. */
+    /** The target holds the stream up to this offset, except for the keys that are in doubt. */
     public void at(long offset) {
         frontier = offset;
     }
 
-    /** The offset up to which the target holds everything, those keys included. */
+    /** The offset up to which the target holds everything, including the keys in doubt. */
     public long heldUpTo() {
         return keys.isEmpty()
                 ? frontier
                 : Math.min(frontier, keys.values().iterator().next());
     }
 
-    /** The first ones, in the order in which they came. */
+    /** The oldest keys in doubt. */
     List<DatabaseKey> first(int most) {
         return keys.keySet().stream().limit(most).toList();
     }
 
-    /** A key is again what it is at the source. */
+    /** The key equals the source's again. */
     void mended(DatabaseKey key) {
         fields.remove(key);
         keys.remove(key);
     }
 
     /**
-     * What the target remembers is in doubt, and what it does not remember yet.
+     * Adds the keys that the target has stored, and marks the others as still to be stored.
      *
      * @param timesWereTrue whether keys could expire in the target before this
      */
@@ -252,7 +252,7 @@ public final class Doubts {
         take();
     }
 
-    /** Nothing is in doubt any more, since everything is copied anew. */
+    /** Clears everything, for a new full copy. */
     public void forgetAll() {
         reports.clear();
         fields.clear();
@@ -260,7 +260,7 @@ public final class Doubts {
         unwritten.clear();
     }
 
-    /** Those that the target does not remember yet, once. */
+    /** Returns the keys that are not stored in the target yet, each only once. */
     List<DatabaseKey> unwritten() {
         List<DatabaseKey> some = List.copyOf(unwritten);
         unwritten.clear();

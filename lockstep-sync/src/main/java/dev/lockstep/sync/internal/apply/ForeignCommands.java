@@ -20,18 +20,14 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the source says of commands that are not known here: what they are called, if its configuration renames them, and which keys
- * they have, if they are of a module or of a later release. Confined to one thread.
+ * Asks the source about commands that sync does not know: for the default name of a renamed command, and for the keys of a command
+ * of a module or a later release. Confined to one thread.
  */
 public final class ForeignCommands {
-    /* Where a server knows the places of a command's keys, it is asked once for each name; where they depend on the other words, for
-     * each command. What the command does to its keys nobody says: they are in doubt, and copied by themselves. */
+    /* If the positions of a command's keys are fixed, the source is asked once for each name, else once for each command. No server
+     * says what the command does to its keys, so they are in doubt and are copied one by one. */
 
-    /**
-     * What the source says of a name.
-     *
-     * @param called as the command is called by default; a server tells that whatever its configuration has made of it
-     */
+    /** The reply to COMMAND INFO. {@code called} is the default name, which a server reports even for a renamed command. */
     private record Facts(String called, Places places) {}
 
     /** As the server counts: from 1, and a last one below 0 from the end. */
@@ -45,13 +41,13 @@ public final class ForeignCommands {
     private final Consumer<String> leftOut;
     private final Map<String, Facts> known = new HashMap<>();
 
-    /** @param leftOut told, for people, of what is not copied */
+    /** @param leftOut receives a warning for each command that is not copied */
     public ForeignCommands(SourceReader source, Consumer<String> leftOut) {
         this.source = source;
         this.leftOut = leftOut;
     }
 
-    /** The same unit, its commands under the names that they have by default. */
+    /** The same unit with the default name of each command. */
     Unit underDefaultNames(Unit unit) throws Setback, InterruptedException {
         Unit named = unit;
         for (int i = 0; i < unit.count(); i++) {
@@ -64,7 +60,7 @@ public final class ForeignCommands {
         return named;
     }
 
-    /** The keys of a command, none if it surely changes none; null if the source does not know it either, or it names none. */
+    /** The keys of a command; empty if it is known to change none; null if the source cannot name any. */
     @Nullable
     List<byte[]> keys(Words words) throws Setback, InterruptedException {
         ReplicatedCommand command = ReplicatedCommand.of(words);

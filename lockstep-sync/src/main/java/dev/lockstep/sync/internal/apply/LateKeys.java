@@ -32,20 +32,20 @@ import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The keys on which units build that are read while a copy that has been live is behind: whether the target still has them.
+ * Checks whether the target still has the keys that the stream uses, while a copy that has been live is behind.
  * Confined to one thread.
  */
 public final class LateKeys {
-    /* While a copy is behind, times of expiry are written with grace. But what was written before has its true time, and may
-     * have gone meanwhile, or go any moment, though the source has renewed it. So of each key, when it is first met, the
-     * target is asked. One that is there gets grace. One that is not there may never have been, and be made by this very
-     * command; or it has expired here, and is made anew by a command that adds to it at the source. If the source has not
-     * renewed it, it expires there too, and the source says so. So nothing is wrong with it before it is renewed, or before
-     * another key is made of it: then it is in doubt. What a command replaces as a whole is as good as at the source.
+    /* While a copy is behind, expiry times are written with grace. But a key from before has its true time, and may expire in the
+     * target although the source has renewed it. So the target is asked about each key when the stream first names it. An existing
+     * key gets grace. A missing key may be new, and be created by this very command. Or it has expired in the target, and a command
+     * that adds to it at the source recreates it. If the source has not renewed that key, it expires there too, and the stream
+     * deletes it. So a missing key is in doubt only once it is renewed, or another key is computed from it. A key that a command
+     * replaces as a whole equals the source's.
      *
-     * All this happens before the units are applied, so that a crash finds the doubts written. */
+     * All this happens before the units are applied, so the keys in doubt are stored before any crash can lose them. */
 
-    /** Beyond that, true times are put in place by a walk over all keys. */
+    /** With more keys, a scan of all keys restores the true times. */
     private static final int MOST_GRACED = 100_000;
 
     private static final byte[] PEXPIREAT = ascii("PEXPIREAT");
@@ -70,9 +70,9 @@ public final class LateKeys {
     }
 
     /**
-     * Looks at units that are about to be taken, before any of them is.
+     * Checks the keys of some units, before any of them is applied.
      *
-     * @param gracing whether keys that are there get grace: not while true times are put in place
+     * @param gracing whether existing keys get grace; false while the true times are being restored
      */
     public void look(List<Unit> units, boolean gracing) throws Setback, InterruptedException {
         ask(units, gracing);
@@ -87,7 +87,7 @@ public final class LateKeys {
         }
     }
 
-    /** Asks for keys that are first met. Those that only come to be by these units are asked for too. */
+    /** Asks the target about the keys that are named for the first time, including those that these units create. */
     private void ask(List<Unit> units, boolean gracing) throws Setback, InterruptedException {
         Map<DatabaseKey, Replies> asked = new LinkedHashMap<>();
         Set<DatabaseKey> replacedHere = new HashSet<>();
@@ -141,7 +141,7 @@ public final class LateKeys {
         for (Map.Entry<DatabaseKey, Replies> each : there.entrySet()) {
             grace(each.getKey());
             if (Replies.number(each.getValue().await(set.get(at++), Words.of(PEXPIREAT)), -2) == 0) {
-                note(each.getKey(), false); // it has gone in between
+                note(each.getKey(), false); // it expired in between
             }
         }
     }
@@ -182,7 +182,7 @@ public final class LateKeys {
                 && !known.contains(database, name.duplicate());
     }
 
-    /** What a command means for what is known, in the order in which they are carried out. */
+    /** Updates what is known about the keys. Commands must come in stream order. */
     private void follow(ReplicatedCommand command, Words words, int database) {
         switch (command) {
             case FLUSHALL -> allFlushed = true;
@@ -221,7 +221,7 @@ public final class LateKeys {
         }
     }
 
-    /** Places of keys of which nothing is left that was there before. */
+    /** The places of the keys that the command replaces as a whole. */
     private static Set<Integer> replaced(ReplicatedCommand command, Words words, int[] keys) {
         Set<Integer> places = new HashSet<>();
         switch (command) {
@@ -289,7 +289,7 @@ public final class LateKeys {
         return false;
     }
 
-    /** The places of a command's keys; none if its words do not add up, which stops the copy later on. */
+    /** The places of a command's keys; none if it is malformed, which stops the copy later. */
     private static int[] places(@Nullable ReplicatedCommand command, Words words) {
         return command == null || command.sentInstead() != null
                 ? new int[0]
@@ -312,7 +312,7 @@ public final class LateKeys {
         }
     }
 
-    /** The keys that may have grace; null if those may be any. */
+    /** The keys that may have grace; null if any key may. */
     public @Nullable Set<DatabaseKey> graced() {
         return graced;
     }

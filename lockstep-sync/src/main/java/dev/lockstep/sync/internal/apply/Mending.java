@@ -25,19 +25,19 @@ import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** The copying of single keys that are in doubt, while the stream goes on. Confined to one thread. */
+/** Copies the keys in doubt one by one, while the stream continues. Confined to one thread. */
 public final class Mending {
-    /* A key is read at the source with the offset at which it is that. The stream is applied up to there, and held: then what
-     * was read is what the key has to be, whatever it was before, and it is put in its place. What was made out of it on
-     * the way has come into doubt as well, and is next.
+    /* A key is read at the source, together with the offset of that value. The stream is applied up to that offset and held there.
+     * The value that was read is then the right one, whatever the target has, and replaces it. Keys that were computed from it
+     * meanwhile are in doubt too, and come next.
      *
-     * A value whose offset is not reached, or is reached in another history, is one that the source has lost. It is dropped,
-     * and read again.
+     * If the stream does not reach that offset, or reaches it in another history, the source has lost the value. It is dropped and
+     * read again.
      *
-     * A slot that has gone to another shard of the source took its keys along: they have come as a whole by that one's stream.
+     * A key whose slot has moved to another source shard needs no repair: that shard's stream brought the whole key.
      *
-     * A crash at any time does no harm. Before the key is forgotten as one in doubt it is read and put in place again. What
-     * is put in place needs no checkpoint: its slot holds everything before it, and nothing behind it. */
+     * A crash does no harm: a key that is still stored as in doubt is read and written again. The write needs no checkpoint, since
+     * its slot holds everything before it and nothing after it. */
 
     private static final Logger LOG = LoggerFactory.getLogger(Mending.class);
     private static final long AGAIN = TimeUnit.MILLISECONDS.toNanos(100);
@@ -55,13 +55,13 @@ public final class Mending {
 
     /** The source shard whose keys they are. */
     public interface Shard {
-        /** Whether its stream tells of a slot, as far as has been applied. */
+        /** Whether the shard's stream covers a slot, as far as it has been applied. */
         boolean has(int slot);
 
-        /** Whether a slot is on its way to it. */
+        /** Whether the shard owns or imports a slot now. */
         boolean takes(int slot) throws Setback, InterruptedException;
 
-        /** Keys have been put right, and are about to be forgotten as ones in doubt. */
+        /** Called after keys were repaired, and before they are removed from the stored keys in doubt. */
         void mended() throws Setback, InterruptedException;
     }
 
@@ -76,12 +76,11 @@ public final class Mending {
         this.begunAt = context.now() - AGAIN;
     }
 
-    /** Whether there is nothing to be done. */
     public boolean isDone() {
         return doubts.isEmpty() && values.isEmpty();
     }
 
-    /** Does what can be done just now. Times of expiry are true. */
+    /** Takes the next step that is possible now. Call it only while expiry times have no grace. */
     public void turn(StreamCopy copy, Generation generation) throws Setback, InterruptedException {
         if (values.isEmpty()) {
             if (!doubts.isEmpty() && context.now() - begunAt >= AGAIN) {
@@ -132,17 +131,17 @@ public final class Mending {
         }
     }
 
-    /** Whether only fields are in doubt that the source lacks as well: if they were there, the stream says what became of them. */
+    /** Whether the source lacks the fields in doubt too. If they ever existed, the stream says what became of them. */
     private boolean isRight(DatabaseKey key) throws InterruptedException {
         Set<ByteBuffer> fields = doubts.fields(key);
         try {
             return fields != null && source.lacks(key, fields);
         } catch (Setback e) {
-            return false; // the same is noticed when the key is read
+            return false; // reading the key fails in the same way
         }
     }
 
-    /** Lets the stream go on: what was read is read again when times of expiry are true. */
+    /** Drops the values that were read, and releases the stream. They are read again when expiry times have no grace. */
     public void rest(StreamCopy copy) {
         if (!values.isEmpty()) {
             drop(copy, "the copy is behind");

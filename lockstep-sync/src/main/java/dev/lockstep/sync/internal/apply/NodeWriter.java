@@ -14,13 +14,10 @@ import java.io.IOException;
 import java.util.ArrayDeque;
 import org.jspecify.annotations.Nullable;
 
-/**
- * The commands that carry a snapshot's keys to one node: gathers them, sends them, and knows which have been answered. Confined
- * to one thread.
- */
+/** Batches and sends a snapshot's keys to one node, and tracks the replies. Confined to one thread. */
 final class NodeWriter {
-    /* Plain strings are given as such, in one command as many as follow each other and belong to one slot; without slots
-     * that costs a server half of what RESTORE does. A value that does not fit into memory is passed on as it is read, into one RESTORE. */
+    /* Consecutive plain strings of one slot go into one MSET. Without slots that costs a server half as much as RESTORE. A value
+     * that does not fit into memory is streamed into one RESTORE as it is read. */
 
     private static final int BATCH_BYTES = 256 << 10;
     private static final int CHUNK_BYTES = 256 << 10;
@@ -94,7 +91,7 @@ final class NodeWriter {
         }
         out.writeBytes(expireAt < 0 ? RESTORE_TAIL : RESTORE_TAIL_WITH_TIME);
         if (!atHand) {
-            flush(); // others ask by this connection too, as soon as the next key has been read
+            flush(); // other commands may use this connection as soon as the next key has been read
         }
     }
 
@@ -115,7 +112,7 @@ final class NodeWriter {
         }
     }
 
-    /** Sets libraries of functions. */
+    /** Restores function libraries. */
     void functions(CutValue value, RestoreStamp stamp) throws IOException {
         ByteBuf out = gathered(value.from()).command(value.from());
         Resp.header(out, '*', 4);
@@ -164,14 +161,14 @@ final class NodeWriter {
         outlet.drain();
     }
 
-    /** Gives back what will not be sent. */
+    /** Releases the unsent bytes. */
     void discard() {
         if (gathering != null) {
             gathering.discard();
         }
     }
 
-    /** The place before which everything that came here has been answered; the given one if that is all. */
+    /** The position in the snapshot before which all commands are answered; {@code place} if none is outstanding. */
     long answered(long place) {
         while (!sent.isEmpty() && sent.peek().isDone()) {
             sent.remove();

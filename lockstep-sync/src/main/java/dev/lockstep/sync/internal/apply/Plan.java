@@ -5,19 +5,18 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The steps in which one unit is carried out on a target; each finds what those before it have left. Immutable.
+ * The steps that apply one unit to a target, in order. Immutable.
  *
  * @param steps none if the unit changes nothing
  */
 record Plan(List<Step> steps) {
 
-    /** One step. */
     public sealed interface Step {
 
-        /** Commands of one slot each, which belong together slot by slot. */
+        /** Commands on one slot each. The commands of a slot commit together. */
         record Local(Map<Integer, List<TargetCommand>> bySlot) implements Step {}
 
-        /** Something that concerns several slots, or all. */
+        /** An effect on several slots, or on all. */
         record Crossing(Effect.Across effect, int database) implements Step {}
     }
 

@@ -27,10 +27,10 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.function.LongSupplier;
 
-/** Decides how units are carried out on one target. Confined to one thread. */
+/** Decides how units are applied to one target. Confined to one thread. */
 public final class Planner {
 
-    /** What expires here is a field of a hash. A payload of RESTORE has such times without grace too. */
+    /** These set expiry times of hash fields, which get no grace. Nor do those in the payload of a RESTORE. */
     private static final Set<ReplicatedCommand> OF_FIELDS =
             Set.of(ReplicatedCommand.HPEXPIREAT, ReplicatedCommand.HSETEX);
 
@@ -41,14 +41,13 @@ public final class Planner {
     private final Selection selection;
     private final LongSupplier wallClock;
     private final ArrivalTimes arrivals;
-    /** What was asked last; most units are in the same part as the one before. */
+    /** The result of the last lookup. Most units are in the same part as the one before. */
     private ArrivalTimes.Part arrived = new ArrivalTimes.Part(0, OptionalLong.empty());
 
     private boolean graceful;
 
     /**
-     * @param format in which the target writes values itself
-     * @param selection what is copied
+     * @param format the target's own RDB format
      * @param wallClock milliseconds since 1970
      * @param arrivals of the stream
      */
@@ -61,7 +60,7 @@ public final class Planner {
         this.wallClock = wallClock;
     }
 
-    /** Whether times of expiry are written with {@link ExpiryGrace#GRACE grace} from now on. */
+    /** Whether expiry times are written with {@link ExpiryGrace#GRACE grace} from now on. */
     public void graceful(boolean on) {
         graceful = on;
     }
@@ -70,18 +69,14 @@ public final class Planner {
         return graceful;
     }
 
-    /** Who takes care of commands that cannot be carried out, as they are not known here or not to the target. */
+    /** Handles commands that sync or the target does not know. */
     @FunctionalInterface
     interface Others {
-        /** Whether somebody does, so that the command itself is left out. */
+        /** Returns whether it has handled the command, which is then skipped. */
         boolean take(int database, Words command) throws Setback, InterruptedException;
     }
 
-    /**
-     * Decides on a unit.
-     *
-     * @throws Obstacle if it has something that cannot be carried out
-     */
+    /** @throws Obstacle if the unit has a command that cannot be applied */
     Plan plan(Unit unit, Others others) throws Setback, InterruptedException {
         if (unit.to() > arrived.to()) {
             arrived = arrivals.of(unit.to());
@@ -90,7 +85,7 @@ public final class Planner {
         return new Steps(unit, others).plan(sentAt);
     }
 
-    /** Whether nobody knows when the unit was sent that was planned last: it had waited before it arrived. */
+    /** Whether it is unknown when the source sent the last planned unit, because it was delayed before it arrived. */
     boolean isOfUnknownTime() {
         return arrived.at().isEmpty();
     }
@@ -262,7 +257,7 @@ public final class Planner {
         return new IllegalStateException("Sync cannot apply " + effect);
     }
 
-    /** With its payload in a form that the target takes. */
+    /** The same RESTORE with a payload that the target accepts. */
     private SlotCommand restored(SlotCommand command) {
         byte[] payload = command.words().bytes(3);
         byte[] key = command.words().bytes(1);
@@ -288,7 +283,7 @@ public final class Planner {
         }
     }
 
-    /** What another copy keeps in the source, because that is its target. */
+    /** Whether the command writes the own keys of another copy, whose target is this source. */
     private static boolean isOwn(SlotCommand command) {
         for (int place : command.command().keys().of(command.words())) {
             if (command.words().begins(place, OWN)) {
@@ -298,7 +293,7 @@ public final class Planner {
         return false;
     }
 
-    /** What the copy keeps for itself goes back to where it was. */
+    /** Swaps the databases, and moves the copy's own keys back to database 0. */
     private static void swap(List<TargetCommand> into, Effect.SwapDatabases swap) {
         into.add(new TargetCommand(0, swap.words(), ExpectedReply.ANY));
         if (swap.one() != swap.other() && (swap.one() == 0 || swap.other() == 0)) {

@@ -12,31 +12,31 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One transaction on its way to a slot: how it is written, and what its replies mean.
+ * Encodes one transaction for a slot, and interprets its replies.
  *
- * <p>Written by one thread; then told the replies on the connection's event loop.
+ * <p>One thread writes it. It then receives the replies on the connection's event loop.
  */
 final class SentTransaction implements Consumer<Reply> {
-    /* MULTI, the commands, the checkpoint, EXEC. A command that is refused when it is queued has the whole transaction
-     * refused, and nothing has happened. One that fails when it is executed does not keep the others from being executed:
-     * then its keys differ from the source's, and the checkpoint does not say so. */
+    /* The requests are MULTI, the commands, the checkpoint and EXEC. If the target refuses to queue a command, it executes nothing.
+     * If a command fails during EXEC, the others are still executed. Its keys then differ from the source's, and the checkpoint
+     * does not show that. */
 
     private static final byte[] MULTI = ascii("MULTI");
     private static final byte[] EXEC = ascii("EXEC");
     private static final byte[] HSET = ascii("HSET");
     private static final byte[] SELECT = ascii("SELECT");
 
-    /** Who is told how it ended, on the event loop. */
+    /** Receives the outcome, on the event loop. */
     interface Outcome {
         void committed(SentTransaction transaction);
 
-        /** A command has had another effect than at the source; told before the end. */
+        /** A command has had another effect than at the source; called before the transaction's outcome. */
         void differed(TargetCommand command, TargetCommand.Mismatch mismatch);
 
         /** Nothing of it was executed. */
         void refused(SentTransaction transaction, Reply.Failure why);
 
-        /** It was executed, and what is not a command of the source has failed. */
+        /** The transaction was executed, but a SELECT or the checkpoint failed. */
         void diverged(SentTransaction transaction, String why);
     }
 
@@ -44,7 +44,7 @@ final class SentTransaction implements Consumer<Reply> {
     private final Outcome outcome;
     private final int replies;
 
-    // Of the event loop.
+    // Confined to the event loop.
     private int seen;
     private Reply.@Nullable Failure failure;
 
@@ -69,7 +69,7 @@ final class SentTransaction implements Consumer<Reply> {
         return replies;
     }
 
-    /** Appends the requests, on a connection that has database 0 selected, and will have again. */
+    /** Appends the requests. The connection must have database 0 selected, and has it again afterwards. */
     void writeTo(ByteBuf out, byte[] field, long copyId) {
         word(out, MULTI);
         int database = 0;

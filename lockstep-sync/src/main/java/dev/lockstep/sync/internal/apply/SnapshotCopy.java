@@ -23,29 +23,27 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/**
- * The carrying over of one snapshot: each key as the bytes that stand in the snapshot, to the node that owns its slot. Confined to one thread.
- */
+/** Copies one snapshot: sends the bytes of each key to the node that owns its slot. Confined to one thread. */
 public final class SnapshotCopy {
-    /* Every command replaces what its key had before, and no key comes twice, so it does not matter in which order the nodes
-     * carry them out, nor whether one is repeated. So all of it may be begun again from any place before which everything has
-     * been answered, the mark. That is safe until the first unit of the stream has been applied. */
+    /* Every command replaces its key, and no key occurs twice. So neither the order of execution nor a repetition matters. The copy
+     * can therefore resume from any mark: a position before which all commands were answered. That is safe until the first unit of
+     * the stream has been applied. */
 
     static final int KEYS_PER_MARK = 1 << 12;
 
-    /** What is done besides, with each key and now and then. */
+    /** Observes the keys and the progress of the copy. */
     public interface Watch {
         /**
-         * A key is part of the snapshot, whether it is carried over now or was before.
+         * Called for each key of the snapshot, even one before the mark.
          *
          * @return false if it is to be left out
          */
         boolean present(int database, ByteBuffer key);
 
         /**
-         * A library of functions is part of the snapshot, whether it is carried over now or was before.
+         * Called for each function library of the snapshot, even one before the mark.
          *
-         * @param name null if its code does not tell, or is too long
+         * @param name null if the code has no name, or is too long
          */
         default void library(@Nullable String name) {}
 
@@ -60,15 +58,15 @@ public final class SnapshotCopy {
     private final Map<Outlet, NodeWriter> writers = new LinkedHashMap<>();
     private final int databases;
     private final Selection selection;
-    /** The one that was written to last. */
+    /** The writer that was used last. */
     private @Nullable NodeWriter latest;
 
     private long keys;
 
     /**
-     * @param target the form in which the target writes values itself
+     * @param target the target's own RDB format
      * @param databases how many the target has
-     * @param selection what is carried over of it; the rest is passed over, as if it were not there
+     * @param selection keys outside it are skipped, as if the snapshot lacked them
      */
     public SnapshotCopy(SnapshotBytes snapshot, Route route, RdbFormat target, int databases, Selection selection) {
         this.selection = selection;
@@ -78,7 +76,7 @@ public final class SnapshotCopy {
         this.splitter = new RdbSplitter(snapshot);
     }
 
-    /** What the snapshot says of itself, as far as it has been read. */
+    /** The snapshot's metadata, as far as it has been read. */
     public SnapshotFacts facts() {
         return splitter.facts();
     }
@@ -89,9 +87,9 @@ public final class SnapshotCopy {
     }
 
     /**
-     * Carries over what lies behind the mark; waits for what has not arrived.
+     * Copies everything after the mark, and waits for bytes that have not arrived.
      *
-     * @throws Obstacle if something cannot cross, or the snapshot is not sound
+     * @throws Obstacle if the target cannot take a value, or the snapshot is damaged
      */
     public void run(long mark, Watch watch) throws IOException, InterruptedException, Setback {
         try {
@@ -184,7 +182,7 @@ public final class SnapshotCopy {
         }
     }
 
-    /** Before which place everything has been answered. */
+    /** The position before which all commands are answered. */
     private long answered() {
         long place = splitter.position();
         for (NodeWriter writer : writers.values()) {

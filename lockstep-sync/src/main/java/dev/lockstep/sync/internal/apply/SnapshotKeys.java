@@ -9,7 +9,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.function.BiConsumer;
 
-/** The keys of a snapshot that has arrived, walked through from its beginning, which does nothing else. */
+/** Reads the keys of a snapshot from its beginning, without copying them. */
 public final class SnapshotKeys {
 
     private final SnapshotBytes snapshot;
@@ -18,7 +18,7 @@ public final class SnapshotKeys {
         this.snapshot = snapshot;
     }
 
-    /** What another copy keeps in the source, because that is its target. */
+    /** Whether this is an own key of another copy, whose target is this source. */
     static boolean isOwn(int database, RdbString key) {
         return database == 0 && OwnKeys.has(bytes(key));
     }
@@ -31,7 +31,7 @@ public final class SnapshotKeys {
         return new RdbSplitter(snapshot, RdbSplitter.USUAL_WINDOW, false);
     }
 
-    /** Tells of each key, and the database that it is in. */
+    /** Passes each key and its database to the consumer. */
     public void forEach(BiConsumer<Integer, ByteBuffer> present) throws IOException, InterruptedException {
         RdbSplitter keys = walk();
         for (RdbSplitter.Item item = keys.next(); item != RdbSplitter.Item.END; item = keys.next()) {
@@ -41,7 +41,7 @@ public final class SnapshotKeys {
         }
     }
 
-    /** How many there are, if another copy keeps all of them for itself; -1 as soon as there is another key. */
+    /** The number of keys, if all are own keys of another copy; -1 at the first other key. */
     public long ownOnly() throws IOException, InterruptedException {
         RdbSplitter keys = walk();
         long own = 0;
@@ -56,7 +56,7 @@ public final class SnapshotKeys {
         return own;
     }
 
-    /** The key whose value begins at a place, for people. */
+    /** The key whose value begins at a place, as text for the user. */
     public String nameAt(long place) throws IOException, InterruptedException {
         RdbSplitter keys = walk();
         while (keys.next() != RdbSplitter.Item.END) {

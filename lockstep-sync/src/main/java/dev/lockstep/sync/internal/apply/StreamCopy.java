@@ -21,21 +21,18 @@ import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/**
- * The application of a stream to the target, unit by unit, from a place on that all of it has passed. Confined to one thread.
- */
+/** Applies a stream to the target unit by unit, from an offset that all slots have passed. Confined to one thread. */
 public final class StreamCopy {
-    /* Units are read ahead and lie in the queue, slot by slot, until they are sent.
+    /* Units are read ahead, and wait in the queues of their slots until they are sent.
      *
-     * What concerns several slots at once, such as RENAME, has to find them where the source had them. So everything before
-     * it is applied to these slots first, then it, then what follows. If one of its keys is in doubt, the command is left out,
-     * and what it would have changed is in doubt too. */
+     * A command across slots, such as RENAME, must find its slots as the source had them. So all earlier commands are applied to
+     * these slots first. If one of its keys is in doubt, the command is skipped, and the keys that it would write are in doubt too. */
 
     private static final int QUEUED_BYTES = 16 << 20;
     private static final int QUEUED_UNITS = 100_000;
     private static final long IDLE_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
-    /** Who looks at what has been read. */
+    /** Inspects units before they are applied. */
     @FunctionalInterface
     public interface Ahead {
         /** These units, at least one, are about to be taken. */
@@ -91,7 +88,7 @@ public final class StreamCopy {
         return taken;
     }
 
-    /** Units that end behind an offset are not taken any more, until that is changed. */
+    /** Holds back the units that end after this offset, until the next call. */
     void until(long offset) {
         ahead.until(offset);
     }
@@ -168,7 +165,7 @@ public final class StreamCopy {
         }
     }
 
-    /** What a command that cannot be carried out made of its keys is read at the source. */
+    /** Puts the keys of an unknown command in doubt, so that they are read again at the source. */
     private boolean takeForeign(int database, Words command) throws Setback, InterruptedException {
         List<byte[]> keys = foreign.keys(command);
         if (keys != null) {
@@ -177,7 +174,7 @@ public final class StreamCopy {
         return keys != null;
     }
 
-    /** Keys that are to expire so long after this was sent, which nobody knows, are looked at once more at the source. */
+    /** Puts keys with a relative expiry time in doubt, since it is unknown when the source sent the unit. */
     private void suspectTimes(Unit unit) {
         for (int i = 0; i < unit.count(); i++) {
             ReplicatedCommand command = ReplicatedCommand.of(unit.command(i));
@@ -187,14 +184,14 @@ public final class StreamCopy {
         }
     }
 
-    /** Whether it was applied before, and its slot may have been given away since. */
+    /** Whether the unit was applied before. Its slot may have moved to another shard since. */
     private boolean isHeld(Unit unit, Plan plan) {
         return plan.isLocal()
                 && !plan.local().isEmpty()
                 && plan.local().keySet().stream().allMatch(slot -> queue.holdsAlready(slot, unit.to()));
     }
 
-    /** What a slot holds already is not answered once more. */
+    /** A command that its slot holds already is not sent, so no reply will check it. */
     private void noteReplayed(long offset, Map<Integer, List<TargetCommand>> bySlot) {
         bySlot.forEach((slot, commands) -> {
             if (queue.holdsAlready(slot, offset)) {
@@ -239,11 +236,11 @@ public final class StreamCopy {
     }
 
     /**
-     * The parts of a unit's steps. Each has an offset of its own within the unit, counted from its end, which does not depend on
-     * how the bytes arrived; a unit has many more bytes than parts.
+     * The parts of a unit's steps. Each has its own offset within the unit, counted from the unit's end, so it does not depend on
+     * how the bytes arrived. A unit has many more bytes than parts.
      */
     private final class Steps implements CrossSlots.Parts {
-        /** Of one step, at most. */
+        /** The most parts that one step has. */
         static final int PARTS = 2;
 
         private long offset;
@@ -270,7 +267,7 @@ public final class StreamCopy {
         }
     }
 
-    /** The database that is selected at an offset, which is never asked for an earlier one again. */
+    /** The database that is selected at an offset. Later calls must not pass a smaller offset. */
     public int databaseAt(long offset) {
         Map.Entry<Long, Integer> before = databases.floorEntry(offset);
         databases.headMap(before.getKey()).clear();

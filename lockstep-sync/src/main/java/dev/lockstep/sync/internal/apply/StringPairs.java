@@ -4,9 +4,10 @@ import dev.lockstep.sync.internal.rdb.RdbString;
 import io.netty.buffer.ByteBuf;
 import java.util.Arrays;
 
-/** Keys and their strings as the words of an MSET, as they gather. Confined to one thread. */
+/** Collects keys and their strings as the arguments of an MSET. Confined to one thread. */
 final class StringPairs {
-    /* An array of the heap: what is written here byte by byte, for each key of a snapshot, goes into a buffer as one piece. */
+    /* The bytes are written one by one for each key of a snapshot. So they go into a heap array first, and into the
+     * buffer in one piece. */
 
     private static final int MOST_DIGITS = 10;
     private static final int FRAME = 1 + MOST_DIGITS + 4;
@@ -15,7 +16,7 @@ final class StringPairs {
     private int length;
     private int count;
 
-    /** @param room for how many bytes at first */
+    /** @param room the initial size in bytes */
     StringPairs(int room) {
         data = new byte[room];
     }
@@ -69,7 +70,7 @@ final class StringPairs {
         return length;
     }
 
-    /** Appends all of it, and begins anew. */
+    /** Appends all pairs to the buffer, and clears them here. */
     void moveTo(ByteBuf out) {
         out.writeBytes(data, 0, length);
         length = 0;

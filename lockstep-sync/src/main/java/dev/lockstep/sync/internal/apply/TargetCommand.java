@@ -6,18 +6,13 @@ import dev.lockstep.sync.internal.server.Reply;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/**
- * A command as it is carried out on the target.
- *
- * @param database in which
- * @param expected what its reply has to look like if the target is what the source was
- */
+/** A command for one database of the target, with the reply that an equal target gives. */
 record TargetCommand(int database, Words words, ExpectedReply expected) {
 
     /**
      * A reply that shows that the target differs.
      *
-     * @param why for people
+     * @param why as text for the user
      * @param lacksField whether a field of a hash is missing, which the source may have lacked too
      */
     record Mismatch(String why, boolean lacksField) {
@@ -30,7 +25,7 @@ record TargetCommand(int database, Words words, ExpectedReply expected) {
         return words.bytes();
     }
 
-    /** What is wrong with a reply to it, for people; null if nothing is. */
+    /** Null if an equal target may give this reply. */
     @Nullable
     Mismatch mismatch(Reply reply) {
         if (reply instanceof Reply.Failure failure) {

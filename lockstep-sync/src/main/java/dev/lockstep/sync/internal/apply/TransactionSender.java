@@ -20,10 +20,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Sends what waits in the queue to the nodes of the target, and settles what they answer. Confined to one thread. */
+/** Sends the queued transactions to the nodes of the target, and processes the replies. Confined to one thread. */
 public final class TransactionSender {
-    /* Each node is given what has gathered for its slots in one go, and given more when all of that has been answered: so the
-     * slower it is, the more goes together. */
+    /* Each node gets the queued commands of its slots in one batch, and the next batch when all are answered. So a slower node gets
+     * larger batches. */
 
     private static final int BATCH_BYTES = 512 << 10;
     private static final long REPLY_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
@@ -76,7 +76,7 @@ public final class TransactionSender {
         checkOutlets();
     }
 
-    /** Goes on until nothing waits for some slots; for none if null. */
+    /** Continues until these slots have nothing queued; all slots if null. */
     void drain(@Nullable Set<Integer> slots) throws Setback, InterruptedException {
         while (slots == null ? !queue.isEmpty() : !queue.isEmpty(slots)) {
             sendAll();
@@ -85,7 +85,7 @@ public final class TransactionSender {
         }
     }
 
-    /** Settles what has ended; waits a little if nothing has. */
+    /** Processes the finished transactions; waits a little if there is none. */
     private void settleAll() throws Setback, InterruptedException {
         Ending ending = endings.poll(REPLY_WAIT_NANOS, TimeUnit.NANOSECONDS);
         for (; ending != null; ending = endings.poll()) {

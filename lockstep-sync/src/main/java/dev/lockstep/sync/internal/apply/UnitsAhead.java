@@ -16,7 +16,7 @@ final class UnitsAhead {
     private final CommandStream stream;
     private final ForeignCommands foreign;
     private long until = Long.MAX_VALUE;
-    /** One that has been read and ends behind that offset. */
+    /** A unit that has been read, but ends after {@link #until}. */
     private @Nullable Unit held;
 
     UnitsAhead(CommandStream stream, ForeignCommands foreign) {
@@ -24,21 +24,17 @@ final class UnitsAhead {
         this.foreign = foreign;
     }
 
-    /** Units that end behind an offset are not given out any more, until that is changed. */
+    /** Holds back the units that end after this offset, until the next call. */
     void until(long offset) {
         until = offset;
     }
 
-    /** Whether the next unit is known to end behind an offset. */
+    /** Whether the next unit is known to end after an offset. */
     boolean holdsOneBehind(long offset) {
         return held != null && held.to() > offset;
     }
 
-    /**
-     * Reads what is there, of these many bytes at most but for the last unit.
-     *
-     * @param waitNanos how long it waits if there is nothing
-     */
+    /** Reads the available units, and waits if there is none. Only the last one may exceed the bound on bytes. */
     List<Unit> read(long bytes, long waitNanos) throws Setback, IOException, InterruptedException {
         List<Unit> units = new ArrayList<>();
         long room = bytes;

@@ -1,7 +1,7 @@
 /**
- * Brings the snapshot and the stream into the target: each change exactly once.
+ * Applies the snapshot and the stream to the target: each change exactly once.
  *
- * <p>Knows which keys are in doubt, and copies these by themselves. Does not know why a copy begins or ends.
+ * <p>Knows which keys are in doubt, and copies them one by one. Does not know why a copy begins or ends.
  */
 @NullMarked
 package dev.lockstep.sync.internal.apply;

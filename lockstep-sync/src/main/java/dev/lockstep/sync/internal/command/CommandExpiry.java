@@ -4,21 +4,18 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import java.util.OptionalLong;
 
-/** The time to expire at that a command in its {@link PlainForm} sets, in milliseconds since 1970. */
+/** The expiry time that a command in its {@link PlainForm} sets, in milliseconds since 1970. */
 final class CommandExpiry {
 
     private CommandExpiry() {}
 
-    /**
-     * The time; empty if the command sets none. Those that the payload of a RESTORE holds for the fields of a hash are not
-     * among them.
-     */
+    /** Empty if the command sets no time. Ignores the times of hash fields in the payload of a RESTORE. */
     static OptionalLong of(ReplicatedCommand command, Words plain) {
         int place = place(command, plain);
         return place < 0 ? OptionalLong.empty() : OptionalLong.of(plain.number(place));
     }
 
-    /** The same command with a later time; the same object if it sets none, or one beyond all clocks. */
+    /** The same command with a later time; the same object if it sets none, or the sum would overflow. */
     static Words later(ReplicatedCommand command, Words plain, long millis) {
         int place = place(command, plain);
         if (place < 0) {

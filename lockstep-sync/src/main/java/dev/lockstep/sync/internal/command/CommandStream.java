@@ -8,17 +8,16 @@ import java.util.Arrays;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** Cuts a replication stream into units, from a place on that lies between two of them. Confined to one thread. */
+/** Cuts a replication stream into units, starting at a boundary between two of them. Confined to one thread. */
 public final class CommandStream {
-    /* It keeps its place in what it has looked at, so that a unit that arrives in many pieces is not read from its beginning
-     * with each. The buffer holds one unit as a whole and as much of the next ones as was read with it. A value of 512 MB
-     * stands in it, and so on the heap: twice for a moment, when the unit is copied out. Room is made as bytes arrive, never
-     * because a length was announced.
+    /* The parser keeps its state, so a unit that arrives in many pieces is not parsed from its beginning each time. The buffer
+     * holds one whole unit, and whatever was read with it. So a value of 512 MB is on the heap, and twice while the unit is copied
+     * out. The buffer grows as bytes arrive, never because a length was announced.
      *
-     * What belongs to no unit (PING, SELECT, REPLCONF GETACK, line feeds) is taken together with the unit that follows. Only
-     * if nothing follows that is there already, it makes an empty unit, so that an idle stream moves on too. */
+     * PING, SELECT, REPLCONF GETACK and line feeds count as part of the next unit. If nothing has arrived after them, they form an
+     * empty unit, so that the offset of an idle stream advances too. */
 
-    /** What redis.conf gives as the default of proto-max-bulk-len. */
+    /** The default of proto-max-bulk-len. */
     public static final long MAX_BULK = 512L << 20;
 
     private static final int FIRST_ROOM = 64 << 10;
@@ -36,14 +35,14 @@ public final class CommandStream {
     private int at;
     private int database;
 
-    // The unit at hand, and its places in the buffer.
+    // The current unit, and its positions in the buffer.
     private int begin;
     private int wordsMissing;
     private int bulk = NO_BULK;
     private int[] bounds = new int[16];
     private int boundCount;
     private boolean transaction;
-    /** Where its commands begin, behind what belongs to no unit. */
+    /** Where its commands begin, after any PING, SELECT and the like. */
     private int commandsBegin;
 
     private final List<int[]> commands = new ArrayList<>();
@@ -90,7 +89,7 @@ public final class CommandStream {
         }
     }
 
-    /** Goes on by one step, if its bytes are there; true when that completes a unit. */
+    /** Parses one step if its bytes have arrived; true if that completes a unit. */
     private boolean advance() {
         if (bulk != NO_BULK) {
             return word();
@@ -150,7 +149,7 @@ public final class CommandStream {
         return --wordsMissing == 0 && command();
     }
 
-    /** The number in the header at hand, which is taken; -1 if it has not arrived as a whole. */
+    /** Consumes the current header and returns its number; -1 if it is incomplete. */
     private long header() {
         int end = at + 1;
         long number = 0;
@@ -170,7 +169,7 @@ public final class CommandStream {
         return number;
     }
 
-    /** A command is complete; true when a unit is. */
+    /** Handles a complete command; true if it completes a unit. */
     private boolean command() {
         if (is("SELECT")) {
             select();
@@ -266,7 +265,7 @@ public final class CommandStream {
         return unit;
     }
 
-    /** The places of words, every other of these numbers, after so many bytes before them are gone. */
+    /** Shifts the starts of words, which are at the even indexes, after so many bytes before them were dropped. */
     private static int[] moved(int[] places, int count, int by) {
         for (int i = 0; i < count; i += 2) {
             places[i] -= by;
@@ -274,7 +273,7 @@ public final class CommandStream {
         return places;
     }
 
-    /** Makes room to read into: in place of what has been taken, else by a larger buffer. */
+    /** Makes room to read into, by dropping the consumed bytes or else by a larger buffer. */
     private void makeRoom() {
         if (filled < buffer.length && begin < filled) {
             return;
@@ -304,7 +303,7 @@ public final class CommandStream {
         begin = 0;
     }
 
-    /** The bytes of a stream may be secret, so that only one of them is shown. */
+    /** Shows a single byte only, since a stream may hold secrets. */
     private static String seen(byte found) {
         return found > ' ' && found < 127 ? "'" + (char) found + "'" : String.format("the byte 0x%02x", found);
     }

@@ -11,8 +11,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The way in which one command of a replication stream is carried out on a target, so that the target comes to be what the source
- * has become.
+ * What one command of a replication stream requires of a target, so that the target stays equal to the source.
  *
  * <p>A pure value. It says which steps there are, not when, how often or over which connection.
  */
@@ -90,7 +89,7 @@ public sealed interface Effect {
         }
     }
 
-    /** Commands on one slot each, in order. Those on different slots know nothing of each other. */
+    /** Commands on one slot each, in order. Commands on different slots are independent. */
     record Split(List<SlotCommand> commands) implements Effect {
         @Override
         public void accept(Visitor visitor) {
@@ -99,8 +98,8 @@ public sealed interface Effect {
     }
 
     /**
-     * A key that arrives from another shard of the source, which moves a slot key by key. The other shard's stream tells of
-     * its removal there, at an offset that it has reached by now.
+     * A key that another source shard migrates to this one. The other shard's stream has the key's removal, at an offset that it
+     * has already reached.
      */
     record Import(SlotCommand command) implements Effect {
         @Override
@@ -142,24 +141,24 @@ public sealed interface Effect {
             return new Keyed(words, Set.of(fromSlot, toSlot));
         }
 
-        /** The element, if the command names it: that of a set. Else {@link #peek} tells it. */
+        /** The element of an SMOVE; null for a list, whose element {@link #peek} reads. */
         public byte @Nullable [] element() {
             return isSet() ? words.bytes(3) : null;
         }
 
-        /** Reads the element that will be taken from a list; of a set, whether it is there. */
+        /** The command that reads the list's element, or checks that the set has the member. */
         public Words peek() {
             return isSet()
                     ? command("SISMEMBER", words.bytes(1), words.bytes(3))
                     : command("LINDEX", words.bytes(1), ascii(takesLeft() ? "0" : "-1"));
         }
 
-        /** Adds the element to where it goes; comes first, so that it is never nowhere. A set may have it already. */
+        /** The command that adds the element. It comes first, so the element is never missing. A set may have it already. */
         public Words put(byte[] element) {
             return command(isSet() ? "SADD" : putsLeft() ? "LPUSH" : "RPUSH", words.bytes(2), element);
         }
 
-        /** Removes the element from where it was. */
+        /** The command that removes the element from its origin. */
         public Words take() {
             return isSet()
                     ? command("SREM", words.bytes(1), words.bytes(3))
@@ -187,12 +186,12 @@ public sealed interface Effect {
     }
 
     /**
-     * One key is made of others, not all of which lie in its slot. It is what the command itself makes of copies of them
-     * under other names in that slot.
+     * One key is computed from others, some of which are in other slots. The target runs the command on temporary copies of those
+     * in the destination's slot.
      *
-     * @param slot of the key that is made
-     * @param destination the place of the key that is made
-     * @param strangers the places of those that it is made of and that lie in other slots
+     * @param slot of the destination
+     * @param destination the index of the destination among the words
+     * @param strangers the indexes of the keys in other slots
      */
     record Computation(Words words, int slot, int destination, List<Integer> strangers) implements Across {
         @Override
@@ -207,7 +206,7 @@ public sealed interface Effect {
             return new Keyed(words, slots);
         }
 
-        /** The command with other names in the places of its strangers. */
+        /** The command with the temporary names in place of the {@link #strangers}. */
         public Words with(Map<Integer, byte[]> names) {
             Words changed = words;
             for (Map.Entry<Integer, byte[]> name : names.entrySet()) {
@@ -217,7 +216,7 @@ public sealed interface Effect {
         }
     }
 
-    /** All keys of the current database, or of all databases, of the source shard that says so: of its slots only. */
+    /** Removes all keys of the current database, or of all databases, but only in the slots of the source shard. */
     record Flush(Words words, boolean allDatabases) implements Across {
         @Override
         public void acceptAcross(AcrossVisitor visitor) throws Setback, InterruptedException {
@@ -230,7 +229,7 @@ public sealed interface Effect {
         }
     }
 
-    /** All keys of some slots. */
+    /** Removes all keys of some slots. */
     record FlushSlots(List<SlotRange> slots) implements Across {
         @Override
         public void acceptAcross(AcrossVisitor visitor) throws Setback, InterruptedException {
@@ -243,7 +242,7 @@ public sealed interface Effect {
         }
     }
 
-    /** Two databases change places. */
+    /** Swaps two databases. */
     record SwapDatabases(Words words, int one, int other) implements Effect {
         @Override
         public void accept(Visitor visitor) {
@@ -260,9 +259,9 @@ public sealed interface Effect {
     }
 
     /**
-     * Libraries of functions change, on every primary of the target. Every source shard says so for itself.
+     * Changes function libraries on every primary of the target. Every source shard sends its own such command.
      *
-     * @param mayFail whether the target may answer that there is no such library, because another shard has said so before
+     * @param mayFail whether the library may be gone already, because another shard's command came first
      */
     record Functions(Words words, boolean mayFail) implements Across {
         @Override
@@ -307,7 +306,7 @@ public sealed interface Effect {
         }
     }
 
-    /** The source tells of slots that change hands. This is never a removal of keys, even where the source removes them. */
+    /** The source reports that slots change their owner. This never removes keys, even where the source removes them. */
     record SlotNews(Words words) implements Effect {
         @Override
         public void accept(Visitor visitor) {
@@ -315,7 +314,7 @@ public sealed interface Effect {
         }
     }
 
-    /** Nothing that is data. */
+    /** A command that changes no data. */
     record Nothing() implements Effect {
         @Override
         public void accept(Visitor visitor) {
@@ -324,9 +323,9 @@ public sealed interface Effect {
     }
 
     /**
-     * A command that is not known here, or not to the target. What it made of its keys can only be read at the source.
+     * A command that sync or the target does not know. Its keys must be read again at the source.
      *
-     * @param reason why the copy has to stop in front of it if nobody knows its keys
+     * @param reason why the copy stops before the command if its keys are unknown too
      */
     record Unsaid(Words words, String reason) implements Effect {
         @Override
@@ -336,9 +335,9 @@ public sealed interface Effect {
     }
 
     /**
-     * It cannot be carried out, so the copy has to stop in front of it.
+     * A command that cannot be applied, so the copy stops before it.
      *
-     * @param reason the command's name, what is the matter with it and what to do, without any argument of it
+     * @param reason the command's name, the problem and the remedy, without any argument
      */
     record Refused(String reason) implements Effect {
         @Override
@@ -347,7 +346,6 @@ public sealed interface Effect {
         }
     }
 
-    /** A key and its slot. */
     record SlotKey(Words words, int place, int slot) {
 
         public byte[] bytes() {

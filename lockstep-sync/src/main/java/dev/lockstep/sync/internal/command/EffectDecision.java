@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** The decision how a command of a replication stream is carried out on a target. A pure function. */
+/** Decides how a command of a replication stream is applied to a target. A pure function. */
 public final class EffectDecision {
 
     private static final int MAX_NAME = 40;
@@ -14,11 +14,11 @@ public final class EffectDecision {
     private EffectDecision() {}
 
     /**
-     * Decides on one command, whatever it is: what is not known, or makes no sense, is refused.
+     * Decides on any command. An unknown one is {@link Effect.Unsaid}, a malformed one {@link Effect.Refused}.
      *
-     * @param database in which it stands, as SELECT said last
-     * @param now the time at the source when it was carried out there, as well as it is known, in milliseconds since 1970.
-     *     Only servers before 7.0 need it, which send times relative to it
+     * @param database the selected one
+     * @param now when the source executed the command, as well as is known, in milliseconds since 1970; needed for the relative
+     *     times of servers before 7.0
      */
     public static Effect of(Words words, int database, TargetShape target, long now) {
         ReplicatedCommand command = ReplicatedCommand.of(words);
@@ -31,7 +31,7 @@ public final class EffectDecision {
         try {
             return of(command, words, database, target, now);
         } catch (IndexOutOfBoundsException | IllegalArgumentException | ArithmeticException e) {
-            // A stream may be of a server that is newer than this table, or corrupted: then its words do not add up.
+            // The words do not fit if the stream is corrupted, or the server is newer than this table.
             return new Effect.Refused(command.words() + " with " + words.count() + " words is not as it is known: "
                     + (e instanceof NumberFormatException ? "a word is not a number" : e.getMessage())
                     + ". Is the source newer than this program?");
@@ -43,7 +43,7 @@ public final class EffectDecision {
         if (instead != null) {
             return new Effect.Refused(command.words() + " was sent as it is, where servers send " + instead
                     + ". What it does elsewhere need not be what it did at the source. A script or a"
-                    + " function: set lua-replicate-commands to yes at the source. Then start a new full" + " copy");
+                    + " function: set lua-replicate-commands to yes at the source. Then start a new full copy");
         }
         return switch (command) {
             case PING, REPLCONF, OPINFO, SCRIPT_LOAD, SCRIPT_FLUSH, CLUSTER_SETSLOT -> new Effect.Nothing();
@@ -129,7 +129,7 @@ public final class EffectDecision {
             return new Effect.Split(List.copyOf(commands));
         }
         String reason = "the target does not know " + command.words();
-        // Only keys of the database that the command stands in are read at the source.
+        // Only keys of the selected database are read again at the source.
         return otherDatabase(command, plain) < 0 ? new Effect.Unsaid(plain, reason) : new Effect.Refused(reason);
     }
 
@@ -211,7 +211,7 @@ public final class EffectDecision {
         return new Effect.Computation(plain, slot, destination, List.copyOf(strangers));
     }
 
-    /** The same command once for each slot, with what lies there, in order. */
+    /** The same command once for each slot, with that slot's keys in their order. */
     private static Effect split(ReplicatedCommand command, Words plain, int[] keys, TargetShape target) {
         Map<Integer, List<Integer>> bySlot = new TreeMap<>();
         for (int key : keys) {
@@ -224,7 +224,7 @@ public final class EffectDecision {
         return new Effect.Split(List.copyOf(commands));
     }
 
-    /** A name for people; a stream that is corrupted may have anything in its place. */
+    /** The name for a message. A corrupted stream may have any bytes there. */
     private static String name(Words words) {
         String name = words.name();
         return name.length() <= MAX_NAME && name.matches("[\\w.|-]+")

@@ -1,11 +1,11 @@
 package dev.lockstep.sync.internal.command;
 
 /**
- * The reply of a target to a replicated command if it stands where the source stood. A server sends to its replicas what has
- * changed something, so an answer that nothing has changed says that the copy differs. An error always does.
+ * The reply that an equal target gives to a replicated command. A server replicates only commands that changed something, so a
+ * reply that reports no change shows that the target differs. So does every error.
  */
 public enum ExpectedReply {
-    /** The answer tells nothing. So it is with removals, because the target may have let something expire by itself. */
+    /** The reply proves nothing. This holds for removals, because the target may have expired the key itself. */
     ANY,
     /** Neither a null nor an empty array. */
     SOMETHING,

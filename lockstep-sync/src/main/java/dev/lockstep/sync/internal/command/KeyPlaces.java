@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.command;
 
-/** The places of the keys among a command's words. Word 0 is the name. */
+/** The positions of the keys among a command's words. Word 0 is the name. */
 public enum KeyPlaces {
     NONE,
     FIRST,
@@ -48,7 +48,7 @@ public enum KeyPlaces {
         };
     }
 
-    /** As {@link #of}; none if the words do not add up, of which whoever carries the command out has to tell. */
+    /** As {@link #of}, but empty for a malformed command, which {@link EffectDecision} reports later. */
     public int[] ifAny(Words words) {
         try {
             return of(words);

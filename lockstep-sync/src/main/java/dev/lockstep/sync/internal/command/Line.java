@@ -5,7 +5,7 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A command that grows word by word. */
+/** Builds a command word by word. */
 final class Line {
     private final List<byte[]> words = new ArrayList<>();
 

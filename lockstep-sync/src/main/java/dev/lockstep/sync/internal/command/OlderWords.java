@@ -3,13 +3,13 @@ package dev.lockstep.sync.internal.command;
 import java.util.ArrayList;
 import java.util.List;
 
-/** What a command does, said in commands that servers of earlier releases know. */
+/** Expresses a command in commands that older servers know. */
 final class OlderWords {
 
     private OlderWords() {}
 
     /**
-     * Commands of one key each that together do the same, in order; none if there are no such.
+     * Commands of one key each that together do the same, in order; empty if there are none.
      *
      * @param plain a command in its {@link PlainForm}
      */
@@ -25,7 +25,7 @@ final class OlderWords {
         };
     }
 
-    /** The time, or that it is kept, stands behind the last pair. */
+    /** The expiry time or KEEPTTL follows the last pair. */
     private static List<Words> settingOfEach(Words plain) {
         int options = Math.toIntExact(2 + 2 * plain.number(1));
         List<Words> each = new ArrayList<>();

@@ -3,15 +3,14 @@ package dev.lockstep.sync.internal.command;
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 /**
- * The form of a replicated command in which it does on an equal copy what it did at the source, whatever the clock says
- * and whoever has been there before.
+ * The form in which a replicated command has the same effect on an equal copy as at the source, whatever the target's clock says
+ * and whatever wrote the key before.
  *
- * <p>Why it may differ from what was sent: a condition has been checked already, at the source, or else nothing would have
- * been sent. Checked once more, it could only fail where it must not: on a key that the full copy has brought with a later
- * time or that the target has let expire. So {@code NX}, {@code XX}, {@code GT}, {@code LT} and their like are left out, and
- * what must not exist is replaced. Times are absolute and in milliseconds: servers before 7.0 send relative ones. Conditions
- * of ZADD and of the times of a hash's fields stay, because they hold for each member or field by itself, and an equal copy
- * decides them alike.
+ * <p>The source has checked a command's condition already, or it would not have sent the command. A second check could only fail
+ * wrongly: on a key that the full copy brought with a later expiry time, or that the target has expired. So {@code NX}, {@code XX},
+ * {@code GT}, {@code LT} and their like are dropped, and a key that must not exist is replaced. Times become absolute milliseconds,
+ * since servers before 7.0 send relative ones. The conditions of ZADD and of hash field times stay: they apply to each member or
+ * field, and an equal copy decides them alike.
  */
 public final class PlainForm {
 
@@ -20,10 +19,10 @@ public final class PlainForm {
     /**
      * The plain form of a command; the same object if it is plain already.
      *
-     * @param database in which it is carried out
-     * @param now the time at the source when it was carried out there, in milliseconds since 1970; used for relative times
+     * @param database the selected one
+     * @param now when the source executed the command, in milliseconds since 1970; used for relative times
      * @throws IndexOutOfBoundsException if a word is missing, or is an option that is not known
-     * @throws IllegalArgumentException if a part of what the source did is left to whoever carries it out
+     * @throws IllegalArgumentException if the command leaves a choice to the server that executes it
      * @throws NumberFormatException if a word is not the number that it has to be
      * @throws ArithmeticException if a time is out of all bounds
      */
@@ -63,7 +62,7 @@ public final class PlainForm {
         };
     }
 
-    /** Whether a command sets a time that counts from the moment at which it was sent. */
+    /** Whether a command sets a relative expiry time. */
     public static boolean countsFromThen(ReplicatedCommand command, Words words) {
         return switch (command) {
             case SETEX, PSETEX, EXPIRE, PEXPIRE, HEXPIRE, HPEXPIRE -> true;
@@ -88,7 +87,7 @@ public final class PlainForm {
         };
     }
 
-    /** A time as options tell it: {@code EX}, {@code PX}, {@code EXAT} or {@code PXAT}, and a number. */
+    /** Whether a word is {@code EX}, {@code PX}, {@code EXAT} or {@code PXAT}, which a number follows. */
     private static boolean isTime(Words words, int place) {
         return words.is(place, "EX") || words.is(place, "PX") || words.is(place, "EXAT") || words.is(place, "PXAT");
     }
@@ -204,7 +203,7 @@ public final class PlainForm {
         return line.words();
     }
 
-    /** Where the names of a hash's fields begin: at the word FIELDS. */
+    /** The index of the word FIELDS. */
     private static int fields(Words words, int from) {
         int at = from;
         while (!words.is(at, "FIELDS")) {
@@ -257,8 +256,8 @@ public final class PlainForm {
     }
 
     /**
-     * The limit of an approximate trimming stays in what is sent, though the trimming has become an exact one by then. Only
-     * from its primary does a server accept that; an exact trimming knows no limit.
+     * The source turns an approximate trim into an exact one, but leaves LIMIT in the command. A server accepts that only from its
+     * primary, since an exact trim takes no limit.
      */
     private static Words xtrim(Words words) {
         for (int i = 2; i < words.count(); i++) {
@@ -294,7 +293,7 @@ public final class PlainForm {
         return limit < 0 ? words : words.without(limit + 1).without(limit);
     }
 
-    /** Loading and restoring libraries replaces what is there, so that the same word of several source shards is no error. */
+    /** Adds REPLACE, so that the same command from several source shards is not an error. */
     private static Words functions(Words words, String verb, boolean optionFirst) {
         if (!optionFirst && words.count() > 3 && !words.is(3, "APPEND")) {
             return words;

@@ -5,16 +5,14 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The part of a command that concerns only some of its keys, where these know nothing of each other, as in DEL and MSET. */
+/** The part of a command that concerns some of its keys, where the keys are independent, as in DEL and MSET. */
 final class Portion {
 
     private Portion() {}
 
     /**
-     * The same command for some of its keys.
-     *
      * @param keys the places of all its keys
-     * @param chosen those of them that are left, at least one
+     * @param chosen the places of the keys to keep, at least one
      */
     static Words of(ReplicatedCommand command, Words words, int[] keys, List<Integer> chosen) {
         int wordsPerKey = keys.length == 1 ? words.count() - keys[0] : keys[1] - keys[0];

@@ -30,24 +30,22 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One of the commands that a server writes, or that it sends to its replicas: where its keys are, what becomes of it where
- * they lie in several slots, what its reply tells, and whether repeating it does harm.
+ * A command that writes, or that a server sends to its replicas: where its keys are, how it is applied across slots, and which
+ * reply an equal target gives.
  *
- * <p>Reply and repetition are those of its {@link PlainForm}. For a command that is not listed here, the copy reads the
- * command's keys again from the source. It stops only if the source cannot name these keys.
+ * <p>The reply is that of its {@link PlainForm}. For a command that is not listed here, the copy reads the command's keys again
+ * from the source. It stops only if the source cannot name these keys.
  */
 public enum ReplicatedCommand {
 
-    /*
-     * What a server sends to its replicas is not what clients have sent, but what that has done: whatever the clock, chance or
-     * a waiting client decides has been replaced by its outcome. SPOP becomes SREM, a relative expiry an absolute one, what has
-     * expired a DEL; a script becomes its effects, a blocked BLPOP an LPOP behind the push that woke it. What changed nothing
-     * is not sent. So each command that is sent has succeeded, and does the same wherever the data is the same.
+    /* A server replicates the effects of its clients' commands: whatever depends on the clock, on chance or on a blocked client is
+     * replaced by its outcome. SPOP becomes SREM, a relative expiry an absolute one, and an expired key a DEL. A script becomes its
+     * effects, and a blocked BLPOP an LPOP after the push that woke it. A command that changed nothing is not sent. So each
+     * replicated command has succeeded, and does the same wherever the data is the same.
      *
-     * There are things that no server sends, so that a copy cannot have them, just as a replica does not: consumers of a group
-     * that came to be by a read that found nothing, how often and when a consumer has read its own pending entries again, when it was
-     * last seen; and before 7.2 how many entries a group has read.
-     */
+     * No server replicates the following, so a copy lacks it, as a replica does: consumers created by a read that found nothing;
+     * how often and when a consumer re-read its own pending entries; when a consumer was last seen; and, before 7.2, how many
+     * entries a group has read. */
 
     // Strings
     APPEND(FIRST, ANY),
@@ -120,7 +118,7 @@ public enum ReplicatedCommand {
     SPOP("SREM, or DEL or UNLINK of the key"),
     SREM(FIRST, POSITIVE),
     SUNIONSTORE(ALL, COMPUTED, ANY),
-    // Sorted sets, and places
+    // Sorted sets and geo indexes
     BZMPOP("ZPOPMIN or ZPOPMAX"),
     BZPOPMAX("ZPOPMAX"),
     BZPOPMIN("ZPOPMIN"),
@@ -192,8 +190,8 @@ public enum ReplicatedCommand {
     FUNCTION_RESTORE(NONE, ANY),
     SCRIPT_FLUSH(NONE, ANY),
     SCRIPT_LOAD(NONE, ANY),
-    // What is said on the way
-    /** Valkey 8 and later tell their replicas that a slot goes to somebody else. What becomes of its keys is told by others. */
+    // Commands that change no keys
+    /** Valkey 8 and later replicate a slot's change of owner. Other commands say what happens to its keys. */
     CLUSTER_SETSLOT(NONE, ANY),
     CLUSTER_SYNCSLOTS(NONE, ANY),
     EXEC(NONE, ANY),
@@ -242,7 +240,7 @@ public enum ReplicatedCommand {
         this.sentInstead = sentInstead;
     }
 
-    /** What a command is; null if it is not known. */
+    /** Null for an unknown command. */
     public static @Nullable ReplicatedCommand of(Words words) {
         String name = words.name();
         if (words.count() > 1 && CONTAINERS.contains(name)) {
@@ -251,7 +249,7 @@ public enum ReplicatedCommand {
         return BY_NAME.get(name);
     }
 
-    /** Its name, and the second one if it has that. */
+    /** The name, with the subcommand if there is one. */
     public String words() {
         return words;
     }

@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.command;
 import io.netty.buffer.ByteBuf;
 import java.nio.charset.StandardCharsets;
 
-/** The few forms in which requests are written in the protocol of Redis. */
+/** Writes the parts of a request in RESP. */
 public final class Resp {
 
     private Resp() {}
@@ -19,7 +19,6 @@ public final class Resp {
         end(out);
     }
 
-    /** One bulk string. */
     public static void bulk(ByteBuf out, byte[] data, int from, int length) {
         header(out, '$', length);
         out.writeBytes(data, from, length);

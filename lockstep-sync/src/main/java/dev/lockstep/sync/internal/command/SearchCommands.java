@@ -5,13 +5,14 @@ import org.jspecify.annotations.Nullable;
 
 /** Commands that change search indexes and no key, in the forms in which servers with search send them to replicas. */
 public final class SearchCommands {
-    /* A server does not tell this: it says that they write, as FT.DROPINDEX may, and hides those that begin with an underscore. So
-     * they are listed here. Search 1, which kept its indexes in keys, sent FT.CREATE and FT.DROP as they were: these are not listed. */
+    /* These must be listed, since a server does not identify them: it flags them as writes, as FT.DROPINDEX may be, and hides those
+     * that begin with an underscore. Search 1 kept its indexes in keys, and replicated FT.CREATE and FT.DROP unchanged: those are
+     * not listed. */
 
     private static final String DROP = "FT.DROP";
     private static final String DROP_INDEX = "FT.DROPINDEX";
 
-    /** From what is sent to what was called. */
+    /** Maps the replicated name to the name that the client called. */
     private static final Map<String, String> CALLED = Map.ofEntries(
             Map.entry("FT._CREATEIFNX", "FT.CREATE"),
             Map.entry("FT._RESTOREIFNX", "FT.CREATE"),
@@ -27,14 +28,14 @@ public final class SearchCommands {
 
     private SearchCommands() {}
 
-    /** What somebody called at the source, if it surely has changed no key by itself; else null. */
+    /** The command that the client called, if it is known to change no key itself; else null. */
     public static @Nullable String called(Words sent) {
         String name = sent.name();
         String called = CALLED.get(name.startsWith("_") ? name.substring(1) : name);
         return called == null || keepsKeys(called, sent) ? called : null;
     }
 
-    /** An index may be dropped with the keys that it has. Then each of them is deleted by a DEL, and this is sent without them. */
+    /** When an index is dropped with its keys, the server replicates a DEL for each key, and a drop that keeps the keys. */
     private static boolean keepsKeys(String called, Words sent) {
         return switch (called) {
             case DROP -> sent.count() == 3 && sent.text(2).endsWith("KEEPDOCS");
@@ -43,7 +44,7 @@ public final class SearchCommands {
         };
     }
 
-    /** That it is not copied, and what to do, for people. */
+    /** The warning that the command is not copied. */
     public static String leftOut(String called) {
         return called
                 + " was called at the source and is not copied, since it changes search indexes and no keys. Call it at the"

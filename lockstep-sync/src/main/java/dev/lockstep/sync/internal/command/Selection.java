@@ -13,8 +13,7 @@ import java.util.TreeSet;
 import java.util.stream.Collectors;
 
 /**
- * The part of a source that is copied, and of a target that is the copy's: everything, or some databases, or keys of some
- * patterns. Immutable.
+ * The keys that a copy takes from the source and manages in the target: all, or those of some databases and patterns. Immutable.
  *
  * @param databases by number; none for all
  */
@@ -39,17 +38,17 @@ public record Selection(Set<Integer> databases, KeyFilter keys) {
         return hasDatabase(database) && keys.means(key);
     }
 
-    /** Whether a key is part of the copy: taken, and none that a copy keeps for itself. */
+    /** Whether a key is selected, and is none of the copy's own. */
     public boolean copies(DatabaseKey key) {
         return takes(key.database(), key.bytes()) && !key.isOwn();
     }
 
-    /** Whether a word is a key that is taken. */
+    /** Whether the key at this place is selected. */
     public boolean takes(int database, Words words, int place) {
         return hasDatabase(database) && (keys.isAll() || keys.means(words.bytes(place)));
     }
 
-    /** Whether a key may be chosen by both; said too often rather than too seldom. */
+    /** Whether both may select the same key. May return true although they do not. */
     public boolean mayShareKeys(Selection other) {
         if (!databases.isEmpty() && !other.databases.isEmpty() && Collections.disjoint(databases, other.databases)) {
             return false;
@@ -112,7 +111,7 @@ public record Selection(Set<Integer> databases, KeyFilter keys) {
         return new Glob(bytes.toByteArray());
     }
 
-    /** In a form that differs where the selection does, so that a target can remember it; for people too. */
+    /** Differs whenever the selection does, so the target stores it. Messages show it too. */
     @Override
     public String toString() {
         return isAll()
@@ -132,7 +131,7 @@ public record Selection(Set<Integer> databases, KeyFilter keys) {
                 : patterns.stream().map(Selection::text).sorted().distinct().collect(Collectors.joining(",", name, ""));
     }
 
-    /** What would not stand out in a list, or does not print, is written as {@code %HH}. */
+    /** Writes separators, quotes and unprintable bytes as {@code %HH}. */
     private static String text(Glob pattern) {
         StringBuilder text = new StringBuilder();
         for (byte letter : pattern.bytes()) {

@@ -8,17 +8,17 @@ import java.util.List;
 import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
-/** The decision what is left of a command where only some keys are copied. A pure function. */
+/** Decides what is left of a command when only some keys are copied. A pure function. */
 public final class SelectionDecision {
-    /* A key that is left out has no value here. So what a command does to it is left away; what it makes of it cannot be had,
-     * unless the command itself says so. Then the copy stops in front of it, since whatever it did would be a guess. */
+    /* The target lacks the value of an excluded key. So a write to such a key is dropped. A value computed from it is unknown,
+     * unless the command itself contains it. The copy then stops before the command, rather than guess. */
 
     /**
-     * What is left.
+     * What is left of a command.
      *
-     * @param words null if nothing is
-     * @param mayFindIt whether what it adds may be there already, since it stands for a command of which that was true
-     * @param refusal why it cannot be carried out, for people; null if it can
+     * @param words null if nothing is left
+     * @param mayFindIt whether the added element may exist already, as it may for the original command
+     * @param refusal why the command cannot be applied; null if it can
      */
     public record Left(
             @Nullable Words words,
@@ -34,12 +34,7 @@ public final class SelectionDecision {
 
     private SelectionDecision() {}
 
-    /**
-     * Decides on one command. What is not known, or makes no sense, is left as it is if it names no key: {@link
-     * EffectDecision} refuses that.
-     *
-     * @param database in which it stands
-     */
+    /** Decides on one command in the selected database. An unknown command is left to {@link EffectDecision} unchanged. */
     public static Left of(Words words, int database, Selection selection) {
         ReplicatedCommand command = ReplicatedCommand.of(words);
         if (command == null && !selection.hasDatabase(database)) {
@@ -66,7 +61,7 @@ public final class SelectionDecision {
         }
         int[] keys = command.keys().of(words);
         if (keys.length == 0) {
-            return Left.of(words); // of whole databases the walk through the target takes only what is selected
+            return Left.of(words); // a flush removes only the selected keys anyway
         }
         IntPredicate taken = key -> selection.takes(database, words, key);
         return switch (command.span()) {
@@ -88,7 +83,7 @@ public final class SelectionDecision {
         };
     }
 
-    /** What goes from one key to another, each of which may be left out. */
+    /** Decides on a command that moves data from one key to another, either of which may be excluded. */
     private static Left between(
             ReplicatedCommand command, Words words, boolean from, boolean to, Left leaves, @Nullable Left arrives) {
         if (from == to) {

@@ -3,13 +3,12 @@ package dev.lockstep.sync.internal.command;
 import java.util.OptionalLong;
 
 /**
- * A command whose keys all lie in one slot of the target, in its {@link PlainForm}.
+ * A command whose keys all are in one slot of the target, in its {@link PlainForm}.
  *
  * @param slot of its keys; 0 if the target is not sharded
  */
 public record SlotCommand(ReplicatedCommand command, Words words, int slot) {
 
-    /** What its reply has to look like. */
     public ExpectedReply reply() {
         boolean hasCondition = command == ReplicatedCommand.HPEXPIREAT && !words.is(3, "FIELDS");
         return hasCondition ? ExpectedReply.SOME_POSITIVE : command.reply();
@@ -20,12 +19,12 @@ public record SlotCommand(ReplicatedCommand command, Words words, int slot) {
         return command.written(words);
     }
 
-    /** When what it writes is to expire, in milliseconds since 1970; empty if it does not say. */
+    /** The expiry time that it sets, in milliseconds since 1970; empty if it sets none. */
     OptionalLong expiry() {
         return CommandExpiry.of(command, words);
     }
 
-    /** The same, but what it writes expires so much later. */
+    /** The same command with an expiry time that is so much later. */
     public SlotCommand withGrace(long millis) {
         Words later = CommandExpiry.later(command, words, millis);
         return later == words ? this : new SlotCommand(command, later, slot);

@@ -1,10 +1,10 @@
 package dev.lockstep.sync.internal.command;
 
-/** The way in which a command with several keys is carried out where these lie in several slots. */
+/** How a command is applied when its keys are in several slots. */
 public enum Span {
-    /** Not at all: its keys have to lie in one slot. */
+    /** It is refused: its keys must be in one slot. */
     ONE_SLOT,
-    /** Key by key, each for itself. */
+    /** Each key is handled separately. */
     INDEPENDENT,
     /** The first key's value goes to the second key. */
     RELOCATED,

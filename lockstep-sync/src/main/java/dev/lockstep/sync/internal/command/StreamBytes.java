@@ -7,11 +7,11 @@ import java.nio.ByteBuffer;
 public interface StreamBytes {
 
     /**
-     * Reads what is there from an offset on: the byte that makes the source's offset one more than {@code offset} is the
-     * first. Waits until one has arrived.
+     * Reads the available bytes after an offset, and waits if there are none. The first byte is the one that takes the source's
+     * offset to {@code offset + 1}.
      *
-     * @return how many were read, at least one; 0 if the time is up before
-     * @throws IOException if the bytes are not kept any more, or cannot be had
+     * @return how many bytes were read; 0 if the wait timed out
+     * @throws IOException if the bytes are not kept any more, or cannot be read
      */
     int read(long offset, ByteBuffer into, long waitNanos) throws IOException, InterruptedException;
 }

@@ -3,15 +3,15 @@ package dev.lockstep.sync.internal.command;
 import java.util.Set;
 
 /**
- * The abilities of a target, as far as they decide how a command is carried out there.
+ * The properties of a target that decide how a command is applied there.
  *
- * @param sharded whether keys of different slots are strangers to each other, as in a Redis Cluster
+ * @param sharded whether the keys of one command must be in one slot, as in a Redis Cluster
  * @param databases how many there are, counted from 0
- * @param unknown the commands that it does not know, being of an earlier release
+ * @param unknown the commands that the target's release lacks
  */
 public record TargetShape(boolean sharded, int databases, Set<ReplicatedCommand> unknown) {
 
-    /** Of a target that knows every command. */
+    /** A target that knows every command. */
     public TargetShape(boolean sharded, int databases) {
         this(sharded, databases, Set.of());
     }

@@ -1,10 +1,10 @@
 package dev.lockstep.sync.internal.command;
 
 /**
- * One command of a replication stream, or one whole transaction, with the place that it takes there. Immutable.
+ * One command or one whole transaction of a replication stream, with its offsets. Immutable.
  *
- * <p>Everything between two units belongs to the latter: what selects a database, what keeps the connection alive. So
- * {@link #to} of one is {@link #from} of the next, and no byte is in none.
+ * <p>A SELECT or PING between two units belongs to the later one. So {@link #to} of one unit is {@link #from} of the next, and
+ * every byte belongs to a unit.
  */
 public final class Unit {
 
@@ -31,12 +31,12 @@ public final class Unit {
         return new Unit(from, to, NO_COMMANDS, NO_DATABASES, databaseAfter, false);
     }
 
-    /** The offset that it begins at: the one before its first byte. */
+    /** The offset before its first byte. */
     public long from() {
         return from;
     }
 
-    /** The offset that it ends at: once it is applied, the copy stands there. */
+    /** The offset of the copy once this unit is applied. */
     public long to() {
         return to;
     }
@@ -46,7 +46,6 @@ public final class Unit {
         return commands.length == 0;
     }
 
-    /** Whether it was a transaction, whose commands take effect at once. */
     public boolean isTransaction() {
         return transaction;
     }
@@ -59,7 +58,6 @@ public final class Unit {
         return commands[index];
     }
 
-    /** The same unit with one command exchanged. */
     public Unit with(int index, Words other) {
         Words[] changed = commands.clone();
         changed[index] = other;
@@ -71,7 +69,7 @@ public final class Unit {
         return databases[index];
     }
 
-    /** The database that is selected at its end: with {@link #to} what is needed to go on from there. */
+    /** The database that is selected at its end. Resuming from there needs this and {@link #to}. */
     public int databaseAfter() {
         return databaseAfter;
     }

@@ -7,22 +7,16 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 import java.util.Locale;
 
-/**
- * One command as the words that it came in: its name and its arguments, bytes as they were sent. Immutable as long as
- * nobody changes the bytes that it was made of.
- */
+/** The name and the arguments of one command, as the bytes that were sent. Immutable as long as nobody changes those bytes. */
 public final class Words {
 
     private final byte[] data;
     /** Start and length of each word. */
     private final int[] bounds;
-    /** Whether the bytes are the command as it is sent, no more and no less. */
+    /** Whether {@code data} is exactly the command in RESP. */
     private final boolean encoded;
 
-    /**
-     * @param data in which the words lie
-     * @param bounds start and length of each, at least one
-     */
+    /** @param bounds start and length of each word in {@code data}; at least one word */
     Words(byte[] data, int[] bounds) {
         this(data, bounds, false);
     }
@@ -33,17 +27,11 @@ public final class Words {
         this.encoded = encoded;
     }
 
-    /**
-     * A command that came in as these bytes, and need not be put together again when it is sent on.
-     *
-     * @param data an array of bulk strings
-     * @param bounds start and length of each word in it
-     */
+    /** A command whose {@code data} is its complete RESP form, so it can be forwarded without encoding. */
     static Words encoded(byte[] data, int[] bounds) {
         return new Words(data, bounds, true);
     }
 
-    /** A command of texts. */
     public static Words of(String... words) {
         byte[][] bytes = new byte[words.length][];
         for (int i = 0; i < words.length; i++) {
@@ -52,7 +40,7 @@ public final class Words {
         return of(bytes);
     }
 
-    /** A command of such words, which are copied. */
+    /** Copies the words. */
     public static Words of(byte[]... words) {
         int length = 0;
         for (byte[] word : words) {
@@ -96,7 +84,7 @@ public final class Words {
         return Arrays.copyOfRange(data, bounds[2 * word], bounds[2 * word] + bounds[2 * word + 1]);
     }
 
-    /** A view of a word, to be read only. */
+    /** A read-only view of a word. */
     public ByteBuffer view(int word) {
         return ByteBuffer.wrap(data, bounds[2 * word], bounds[2 * word + 1])
                 .slice()
@@ -127,11 +115,7 @@ public final class Words {
         return true;
     }
 
-    /**
-     * A word that stands for an integer.
-     *
-     * @throws NumberFormatException if it does not
-     */
+    /** @throws NumberFormatException if the word is not an integer */
     public long number(int word) {
         return Long.parseLong(text(word));
     }
@@ -141,7 +125,6 @@ public final class Words {
         return KeySlot.of(data, bounds[2 * word], bounds[2 * word + 1]);
     }
 
-    /** The same command with one word exchanged. */
     public Words with(int word, byte[] other) {
         byte[][] words = new byte[count()][];
         for (int i = 0; i < words.length; i++) {
@@ -150,7 +133,6 @@ public final class Words {
         return of(words);
     }
 
-    /** The same command without one of its words. */
     Words without(int word) {
         byte[][] words = new byte[count() - 1][];
         for (int i = 0; i < words.length; i++) {
@@ -171,7 +153,7 @@ public final class Words {
         }
     }
 
-    /** For people: the name and the first arguments, shortened. Values may be secret, so only keys' places are shown. */
+    /** The name and the number of words. The arguments may be secret. */
     @Override
     public String toString() {
         return name() + " (" + count() + " words)";

@@ -11,26 +11,25 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which lane has each slot of a source that is a Redis Cluster: whose stream tells of it, as far as has been applied. And how
- * far each lane has come. Thread-safe.
+ * Tracks which lane's stream covers each slot of a Redis Cluster source, and how far each lane has been applied. A lane is the copy
+ * of one source shard, known by its number. Thread-safe.
  */
 public final class Custody {
-    /* When a slot goes from shard A to shard B, its key's commands are first in A's stream, then in B's. Whoever applies both
-     * must not apply B's before A's, or an old removal takes away a new value. No stream says how they belong together. But
-     * whatever B does with a slot that is on its way to it comes after something that A has done: A has given the key away,
-     * or has told the client that it does not have it. So A's offset, asked for when B's command has been seen here, is
-     * beyond all that has to come first. Lane B waits until lane A has applied as much, each time, until both say that the
-     * slot is B's now; then it is lane B's, and what lane A still finds in it is for A to wait for.
+    /* When a slot moves from shard A to shard B, the commands for its keys are first in A's stream, then in B's. B's commands must
+     * not be applied before A's, or an old removal would delete a new value. Neither stream says how the two are ordered. But each
+     * command of B on an importing slot follows an action of A: A has migrated the key, or has redirected the client. So A's
+     * offset, read after B's command has arrived here, is past everything that must come first. Lane B waits each time until lane A
+     * has applied that offset. Once both shards report B as the owner, the slot belongs to lane B, and lane A must wait for any
+     * further command on it.
      *
-     * That orders a slot that goes one way. If the streams tell of something else, such as a slot that has been given back
-     * while the copy was far behind, or if lanes would wait for each other, nobody knows the order any more: then all is
-     * copied anew, once no slot is on its way. Nothing that was applied in a wrong order outlives that. */
+     * That orders a slot that moves in one direction. The order is unknown if the streams show anything else, such as a slot that
+     * moved back while the copy was far behind, or if lanes would wait for each other. Then a new full copy begins once no slot is
+     * moving. It overwrites whatever was applied in the wrong order. */
 
-    /** One lane. */
     private static final class Lane {
         final String shard;
         BitSet slots;
-        /** What has been its own. */
+        /** The slots that it has given to other lanes. */
         final BitSet given = new BitSet();
 
         /** How far it had come when it last gave slots away. */
@@ -52,7 +51,7 @@ public final class Custody {
         }
     }
 
-    /** Holds what no lane has. */
+    /** The holder of a slot that no lane has. */
     static final int NOBODY = -1;
 
     private final Map<Integer, Lane> lanes = new HashMap<>();
@@ -61,13 +60,12 @@ public final class Custody {
 
     private volatile @Nullable String lost;
 
-    /** A lane comes in, with the slots that are its own. */
+    /** Adds a lane with its slots. */
     public synchronized void enter(int lane, String shard, BitSet slots) {
         lanes.put(lane, new Lane(shard, (BitSet) slots.clone()));
         assign();
     }
 
-    /** A lane is no more. */
     public synchronized void leave(int lane) {
         lanes.remove(lane);
         assign();
@@ -86,7 +84,6 @@ public final class Custody {
         return holders[slot];
     }
 
-    /** What a lane has now. */
     public synchronized BitSet slots(int lane) {
         return (BitSet) known(lane).slots.clone();
     }
@@ -110,7 +107,7 @@ public final class Custody {
         return its;
     }
 
-    /** Slots are a lane's from now on. */
+    /** Assigns slots to a lane. */
     synchronized void give(BitSet slots, int to) {
         lanes.values().forEach(lane -> {
             if (lane.slots.intersects(slots)) {
@@ -140,9 +137,9 @@ public final class Custody {
     }
 
     /**
-     * How far a lane has come: everything of its stream up to there is in the target, or (-1) nobody knows.
+     * Records that the target holds a lane's stream up to an offset; -1 if that is unknown.
      *
-     * @param graceful whether what it writes has grace
+     * @param graceful whether the lane writes expiry times with grace
      */
     public synchronized void applied(int lane, long offset, boolean graceful) {
         Lane its = lanes.get(lane);
@@ -158,7 +155,7 @@ public final class Custody {
         return known(lane).graceful;
     }
 
-    /** Waits until lanes have come so far; false if the time was up before. */
+    /** Waits until lanes have reached these offsets; false on timeout. */
     synchronized boolean await(Map<Integer, Long> offsets, LongSupplier clock, long nanos) throws InterruptedException {
         long until = clock.getAsLong() + nanos;
         while (!haveReached(offsets)) {
@@ -172,7 +169,7 @@ public final class Custody {
     }
 
     /**
-     * The same for a lane that cannot go on before that.
+     * The same, on behalf of a lane that is blocked until then.
      *
      * @throws SourceMoved if one of them waits for this one
      */
@@ -186,7 +183,7 @@ public final class Custody {
         return await(offsets, clock, nanos);
     }
 
-    /** A lane waits no more. */
+    /** Records that a lane has stopped waiting. */
     synchronized void goesOn(int lane) {
         known(lane).awaited = null;
     }
@@ -198,7 +195,7 @@ public final class Custody {
         });
     }
 
-    /** Whether somebody that {@code by} waits for waits for a lane, or for somebody who does, over so many at most. */
+    /** Whether lane {@code by} waits for {@code lane}, directly or through at most so many others. */
     private boolean isAwaited(int lane, int by, int most) {
         Lane waiting = lanes.get(by);
         Map<Integer, Long> offsets = waiting == null ? null : waiting.awaited;
@@ -212,7 +209,7 @@ public final class Custody {
                 });
     }
 
-    /** The order of what the streams tell is not known any more. */
+    /** Records that the order between the streams is no longer known. */
     public void lost(String why) {
         lost = why;
     }

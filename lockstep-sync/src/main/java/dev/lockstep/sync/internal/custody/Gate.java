@@ -12,10 +12,7 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
-/**
- * Holds back one shard's units that tell of slots of other shards, until they may be applied. See {@link Custody}. Confined to
- * one thread.
- */
+/** Holds back a shard's units on other shards' slots until they may be applied. See {@link Custody}. Confined to one thread. */
 public final class Gate {
 
     private static final long LONG_NANOS = TimeUnit.SECONDS.toNanos(1);
@@ -36,7 +33,7 @@ public final class Gate {
         this.takeover = takeover;
     }
 
-    /** Whether a unit tells of the lane's own slots only. */
+    /** Whether a unit touches only the lane's own slots. */
     public boolean isOwn(Unit unit) {
         for (int i = 0; i < unit.count(); i++) {
             ReplicatedCommand command = ReplicatedCommand.of(unit.command(i));
@@ -64,10 +61,10 @@ public final class Gate {
     }
 
     /**
-     * Waits until a unit that is not {@link #isOwn} may be applied; everything before it has been.
+     * Waits until a unit that is not {@link #isOwn} may be applied; the caller has applied everything before it.
      *
-     * @return false if it must not be, and changes nothing
-     * @throws SourceMoved if nobody knows in which order it belongs
+     * @return false if the unit must be skipped
+     * @throws SourceMoved if its order relative to the other streams is unknown
      */
     public boolean admits(Unit unit) throws Setback, InterruptedException {
         long begun = clock.getAsLong();
@@ -99,7 +96,7 @@ public final class Gate {
             if (unit.to() <= custody.givenAt(lane)) {
                 throw new SourceMoved("the target lost what was removed from a slot before it was given away");
             }
-            return false; // what was left of a slot that has been given away
+            return false; // removes leftovers of a slot that has moved away
         }
         slots.removeIf(slot -> custody.holder(slot) == lane);
         takeover.clear(slots, unit.to());
@@ -111,7 +108,7 @@ public final class Gate {
         return slots.stream().anyMatch(mine::takes);
     }
 
-    /** What failed halfway is a copy of something that goes on elsewhere. */
+    /** A migration that failed halfway leaves a stale copy of a key that the other shard still has. */
     private boolean isStillThere(Unit unit) throws Setback, InterruptedException {
         if (unit.count() != 1 || ReplicatedCommand.of(unit.command(0)) != ReplicatedCommand.RESTORE_ASKING) {
             return false;
@@ -121,12 +118,12 @@ public final class Gate {
         return holder != lane && holder != Custody.NOBODY && nodes.has(custody.shard(holder), words.bytes(1));
     }
 
-    /** Whether the last unit has waited for so long that what came behind it is late. */
+    /** Whether the last unit waited so long that the units after it are late. */
     public boolean hasWaitedLong() {
         return waited > LONG_NANOS;
     }
 
-    /** A flush concerns what the server had then. */
+    /** A flush concerns the slots that the server had at that time. */
     private void checkAlone() throws Setback, InterruptedException {
         SlotView mine = takeover.mine();
         if (!mine.isAtRest() || !mine.owned().equals(custody.slots(lane))) {

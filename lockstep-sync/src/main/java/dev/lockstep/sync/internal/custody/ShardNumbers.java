@@ -20,18 +20,18 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which source shard is which of those that a target remembers, and which slots are its own: a pure decision.
+ * Matches the source's shards to the target's records, and assigns their slots: a pure decision.
  *
  * @param shards the shards that have slots, or have had some, by their numbers
- * @param slots of which their streams tell
- * @param unknown why what is remembered is of no use any more, so that everything has to be copied anew; null if it is
+ * @param slots the slots that each shard's stream covers
+ * @param unknown why the records are useless, so that a new full copy is needed; null if they are usable
  */
 public record ShardNumbers(
         Map<Integer, Shard> shards,
         Map<Integer, BitSet> slots,
         @Nullable String unknown) {
 
-    /** As if nothing were remembered. */
+    /** Numbers the shards as if the target had no records. */
     public static ShardNumbers fresh(List<Shard> shards) {
         return fresh(shards, null);
     }
@@ -51,8 +51,8 @@ public record ShardNumbers(
     }
 
     /**
-     * Recognises each shard by the history of its stream, else by its slots. One that is not remembered has come since, and has
-     * no slots yet as far as has been applied. One that is remembered and not there any more may have done what nobody heard of.
+     * Recognises each shard by the history of its stream, else by its slots. A shard without a record is new, and has no slots as
+     * far as the streams have been applied. A recorded shard that is gone may have had writes that never arrived.
      */
     public static ShardNumbers of(List<Shard> shards, List<ShardRecord> records) {
         if (records.isEmpty()) {
@@ -90,7 +90,7 @@ public record ShardNumbers(
         return claimed(shards, numbered, known.keySet());
     }
 
-    /** Of a shard's primary, and the one that it continues. */
+    /** The history of a shard's primary, and the one that it continues. */
     public static Set<String> histories(Shard shard) {
         Node primary = shard.primary();
         ReplicationInfo info = primary == null ? null : primary.info();
@@ -103,7 +103,7 @@ public record ShardNumbers(
                 : Set.of(info.position().history(), parent);
     }
 
-    /** So many slots of a shard are remembered of another, or the same. */
+    /** How many slots a shard and a record have in common. */
     private record Likeness(ShardRecord record, Shard shard, int slots) {}
 
     private static List<Likeness> likenesses(List<Shard> shards, List<ShardRecord> records) {
@@ -126,8 +126,8 @@ public record ShardNumbers(
     }
 
     /**
-     * Who has which slot. Whoever takes one over is remembered with it first; the other one for a while too, and no longer than
-     * the slot is where it went.
+     * Assigns each slot. A lane that takes over a slot records it first. The former holder's record lists it too for a while, but
+     * only as long as the slot stays with the new holder.
      */
     private static ShardNumbers claimed(List<Shard> shards, Map<Integer, Shard> numbered, Set<ShardRecord> records) {
         Map<Integer, BitSet> slots = new HashMap<>();

@@ -6,11 +6,11 @@ import java.util.HashMap;
 import java.util.Map;
 
 /**
- * What primaries said of slots at about the same time.
+ * The slots as several primaries reported them at about the same time.
  *
- * @param mine that of the lane's shard
- * @param holders the lanes that had what is its own, or comes to it, or was asked for
- * @param theirs those of these lanes
+ * @param mine the view of the lane's shard
+ * @param holders for each slot that the shard owns, imports or was asked about, the other lane that held it
+ * @param theirs the views of those lanes' shards
  */
 record SlotRound(SlotView mine, Map<Integer, Integer> holders, Map<Integer, SourceNodes.Seen> theirs) {
 
@@ -23,13 +23,13 @@ record SlotRound(SlotView mine, Map<Integer, Integer> holders, Map<Integer, Sour
                 && (holder == Custody.NOBODY || (its != null && its.slots().gives(slot, mine.id())));
     }
 
-    /** Whether all of it has come. */
+    /** Whether the slot's migration is complete. */
     boolean isComplete(int slot) {
         SourceNodes.Seen its = theirs.get(holders.getOrDefault(slot, Custody.NOBODY));
         return mine.owned().get(slot) && (its == null || its.slots().hasGiven(slot, mine.id()));
     }
 
-    /** Up to where each of these lanes had written then. */
+    /** The offset of each of those lanes' primaries at that time. */
     Map<Integer, Long> offsets() {
         Map<Integer, Long> offsets = new HashMap<>();
         theirs.forEach((other, seen) -> offsets.put(other, seen.position().offset()));

@@ -12,29 +12,29 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /**
- * Takes over the slots that come to one source shard, once all is applied that was done to them before. See {@link Custody}.
- * Confined to one thread.
+ * Takes over the slots that move to one source shard, once all earlier commands on them are applied. See {@link Custody}. Confined
+ * to one thread.
  */
 public final class SlotTakeover {
 
     private static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
     private static final long LOOK_AGAIN_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-    /** What a lane does besides. */
+    /** What the takeover needs from its lane. */
     public interface Keeping {
-        /** Throws if there is a reason not to go on. */
+        /** Throws if the lane must stop. */
         void check() throws Setback, InterruptedException;
 
         /** The offset up to which its stream has been received. */
         long received();
 
-        /** Whether it writes times of expiry with grace. */
+        /** Whether it writes expiry times with grace. */
         boolean isGraceful();
 
         /**
-         * Remembers in the target that these slots are its own, before they are.
+         * Records the slots in the target as the lane's own. Called before {@link Custody} assigns them.
          *
-         * @param late whether their keys may have times of expiry with grace
+         * @param late whether their keys may have expiry times with grace
          */
         void gained(BitSet slots, boolean late) throws Setback, InterruptedException;
     }
@@ -45,7 +45,7 @@ public final class SlotTakeover {
     private final LongSupplier clock;
     private final Keeping keeping;
 
-    /** The slots that are cleared for everything received before the last question. */
+    /** The slots on which every unit up to {@code clearedTo} may be applied. */
     private BitSet cleared = new BitSet();
 
     private long clearedTo = -1;
@@ -60,10 +60,10 @@ public final class SlotTakeover {
     }
 
     /**
-     * Waits until something may be applied to slots that another lane had.
+     * Waits until a unit may be applied to slots that another lane held.
      *
-     * @param offset where the lane's stream tells of it
-     * @throws SourceMoved if nobody knows in which order it belongs
+     * @param offset of the unit in the lane's stream
+     * @throws SourceMoved if its order relative to the other streams is unknown
      */
     void clear(Set<Integer> slots, long offset) throws Setback, InterruptedException {
         if (offset <= clearedTo && slots.stream().allMatch(cleared::get)) {
@@ -83,12 +83,12 @@ public final class SlotTakeover {
         clearedTo = received;
     }
 
-    /** Whether the shard serves a slot now, or takes what is left of it. */
+    /** Whether the shard owns or imports a slot now. */
     public boolean takes(int slot) throws Setback, InterruptedException {
         return mine().takes(slot);
     }
 
-    /** What the primary of the lane's shard says. */
+    /** The slots as the primary of the lane's shard reports them. */
     SlotView mine() throws Setback, InterruptedException {
         try {
             return nodes.view(custody.shard(lane)).slots();
@@ -100,7 +100,7 @@ public final class SlotTakeover {
         }
     }
 
-    /** Asks the primary of the lane's shard, and all that have had slots which it says are its own, or come to it. */
+    /** Asks the primary of the lane's shard, and the primaries of the lanes that held the slots which it owns or imports. */
     private SlotRound ask(Set<Integer> besides) throws Setback, InterruptedException {
         keeping.check();
         SlotView mine = mine();
@@ -136,7 +136,7 @@ public final class SlotTakeover {
         }
     }
 
-    /** After a failover offsets may count otherwise. */
+    /** After a failover the awaited offsets may belong to another history. */
     private void checkHistories(SlotRound round) throws Setback, InterruptedException {
         for (Map.Entry<Integer, SourceNodes.Seen> each : round.theirs().entrySet()) {
             String shard = custody.shard(each.getKey());
@@ -147,7 +147,7 @@ public final class SlotTakeover {
         }
     }
 
-    /** What has come as a whole is the lane's own. */
+    /** Assigns the completely migrated slots to the lane. */
     private void take(SlotRound round) throws Setback, InterruptedException {
         BitSet gained = new BitSet();
         BitSet ordered = new BitSet();
@@ -174,9 +174,9 @@ public final class SlotTakeover {
     }
 
     /**
-     * Takes what has come to the lane's shard, though its stream need not tell of it; if others have come so far.
+     * Takes over the slots that moved to the shard, even without a command on them, if their former lanes have caught up.
      *
-     * @return whether the lane has what its shard owns, and nothing is on its way to it
+     * @return whether the lane has exactly its shard's slots, and none is importing
      */
     public boolean settle() throws Setback, InterruptedException {
         SlotRound round = ask(Set.of());
@@ -194,9 +194,9 @@ public final class SlotTakeover {
     }
 
     /**
-     * Before the snapshot of a shard that has come to the cluster: waits for all others, since it may hold keys of theirs.
+     * Waits for all other lanes before the snapshot of a new shard is copied, since that may hold keys from them.
      *
-     * @return the slots that it takes keys of
+     * @return the slots that the shard owns or imports
      */
     public BitSet join() throws Setback, InterruptedException {
         Map<Integer, SourceNodes.Seen> theirs = new HashMap<>();
@@ -211,9 +211,9 @@ public final class SlotTakeover {
     }
 
     /**
-     * Before a full copy of the shard, whose snapshot has what it owned then.
+     * Checks the slots before a full copy, whose snapshot has the slots that the shard owned at that time.
      *
-     * @throws Setback if slots are on their way from it or to it
+     * @throws Setback if slots are migrating or importing
      * @throws SourceMoved if it owns other slots than the lane has
      */
     public void checkRest() throws Setback, InterruptedException {

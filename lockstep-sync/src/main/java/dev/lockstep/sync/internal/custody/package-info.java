@@ -1,5 +1,5 @@
 /**
- * Slots that move between the shards of the source: whose stream speaks for a slot.
+ * Slots that move between the shards of the source: which shard's stream covers a slot.
  *
  * <p>Knows nothing of the target's slots.
  */

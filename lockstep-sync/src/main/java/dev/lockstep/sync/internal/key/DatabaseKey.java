@@ -2,19 +2,14 @@ package dev.lockstep.sync.internal.key;
 
 import java.nio.ByteBuffer;
 
-/**
- * A key in a database.
- *
- * @param name whose bytes nobody changes
- */
+/** A key in a database. The bytes of its name must not be changed. */
 public record DatabaseKey(int database, ByteBuffer name) {
 
-    /** With bytes of its own. */
     public static DatabaseKey of(int database, byte[] name) {
         return new DatabaseKey(database, ByteBuffer.wrap(name));
     }
 
-    /** Whether a copy keeps it for itself. */
+    /** Whether this is one of the copy's {@link OwnKeys}. */
     public boolean isOwn() {
         return database == 0 && OwnKeys.has(name);
     }
@@ -25,7 +20,6 @@ public record DatabaseKey(int database, ByteBuffer name) {
         return bytes;
     }
 
-    /** For people. */
     @Override
     public String toString() {
         byte[] bytes = bytes();

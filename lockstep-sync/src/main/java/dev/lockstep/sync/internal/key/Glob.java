@@ -5,8 +5,8 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 
 /**
- * A pattern over bytes by the rules of {@code KEYS}: {@code *}, {@code ?}, {@code [a-z]}, {@code [^a]}, {@code \} before a sign.
- * A byte may also be written as {@code \xHH}, as {@link KeyText} shows those that are no text. Immutable.
+ * A pattern over bytes by the rules of {@code KEYS}: {@code *}, {@code ?}, {@code [a-z]}, {@code [^a]}, and {@code \} before a
+ * special character. A byte may also be written as {@code \xHH}, as {@link KeyText} prints it. Immutable.
  */
 public final class Glob {
 
@@ -14,7 +14,7 @@ public final class Glob {
 
     private final byte[] pattern;
 
-    /** A pattern, of which no text is wrong. */
+    /** Every text is a valid pattern. */
     public Glob(String pattern) {
         this(unescaped(pattern.getBytes(StandardCharsets.UTF_8)));
     }
@@ -48,7 +48,7 @@ public final class Glob {
         return bytes.toByteArray();
     }
 
-    /** Whether there may be a text that both patterns stand for; said too often rather than too seldom. */
+    /** Whether some text may match both patterns. May return true although none does. */
     public boolean mayMeet(Glob other) {
         byte[] one = beginning();
         byte[] two = other.beginning();
@@ -56,7 +56,7 @@ public final class Glob {
         return difference < 0 || difference == Math.min(one.length, two.length);
     }
 
-    /** Whether this surely stands for all that the other pattern stands for. */
+    /** Whether this pattern is known to match everything that the other one matches. */
     public boolean covers(Glob other) {
         byte[] beginning = beginning();
         boolean isOpen = pattern.length == beginning.length + 1 && pattern[beginning.length] == '*';
@@ -64,7 +64,7 @@ public final class Glob {
         return Arrays.equals(pattern, other.pattern) || (isOpen && (difference < 0 || difference == beginning.length));
     }
 
-    /** What comes before the first sign. */
+    /** The bytes before the first special character. */
     private byte[] beginning() {
         int end = 0;
         while (end < pattern.length && SIGNS.indexOf(pattern[end]) < 0) {
@@ -78,11 +78,10 @@ public final class Glob {
         return pattern.clone();
     }
 
-    /** Whether the whole text is one that the pattern stands for. */
     public boolean matches(byte[] text) {
         int at = 0;
         int p = 0;
-        int star = -1; // where to go on in the pattern when what follows the last * does not fit
+        int star = -1; // where the pattern resumes if the part after the last * does not match
         int retry = 0;
         while (at < text.length) {
             if (p < pattern.length && pattern[p] == '*') {
@@ -104,7 +103,7 @@ public final class Glob {
         return p >= pattern.length;
     }
 
-    /** Whether the piece of the pattern that begins at {@code p} stands for this byte. */
+    /** Whether the pattern's element at {@code p} matches this byte. */
     private boolean one(int p, byte letter) {
         return switch (pattern[p]) {
             case '?' -> true;
@@ -122,7 +121,7 @@ public final class Glob {
         };
     }
 
-    /** What a backslash stands before; it stands for itself at the end. */
+    /** The index of the byte that a backslash escapes. A backslash at the end matches itself. */
     private int escaped(int p) {
         return Math.min(p + 1, pattern.length - 1);
     }

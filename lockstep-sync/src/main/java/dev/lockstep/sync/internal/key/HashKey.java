@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.key;
 
-/** The key under which one run hashes all that it compares. */
+/** The secret key of all hashes that one run compares. */
 public record HashKey(long first, long second) {
 
     public SipHash hash() {

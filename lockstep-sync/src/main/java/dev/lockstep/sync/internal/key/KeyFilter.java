@@ -4,13 +4,9 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Which keys are meant: those of one of the patterns to include, or all if there is none, but none of those to exclude.
- * Immutable.
- */
+/** Selects the keys that match an include pattern, or all if there is none, and match no exclude pattern. Immutable. */
 public record KeyFilter(List<Glob> include, List<Glob> exclude) {
 
-    /** All keys. */
     public static final KeyFilter ALL = new KeyFilter(List.of(), List.of());
 
     public KeyFilter {
@@ -18,23 +14,22 @@ public record KeyFilter(List<Glob> include, List<Glob> exclude) {
         exclude = List.copyOf(exclude);
     }
 
-    /** Whether all keys are meant. */
     public boolean isAll() {
         return include.isEmpty() && exclude.isEmpty();
     }
 
-    /** Whether a key is meant. */
+    /** Whether the patterns select a key. */
     public boolean means(byte[] key) {
         return (include.isEmpty() || include.stream().anyMatch(glob -> glob.matches(key)))
                 && exclude.stream().noneMatch(glob -> glob.matches(key));
     }
 
-    /** Whether a key is meant, and is not one that a copy keeps for itself. */
+    /** Whether the patterns select a key, and it is none of the copy's own. */
     public boolean takes(byte[] key) {
         return !OwnKeys.has(ByteBuffer.wrap(key)) && means(key);
     }
 
-    /** The pattern by which a server may choose beforehand; null if there is not exactly one. */
+    /** The pattern for {@code SCAN MATCH}; null unless there is exactly one include pattern. */
     public byte @Nullable [] match() {
         return include.size() == 1 ? include.get(0).bytes() : null;
     }

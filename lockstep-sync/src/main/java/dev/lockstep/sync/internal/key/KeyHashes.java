@@ -4,15 +4,14 @@ import java.nio.ByteBuffer;
 import java.util.Arrays;
 
 /**
- * Keys as 128-bit hashes: tells whether a key was among them, and never says yes of one that was not, short of two keys with the
- * same hash, which nobody can bring about who does not know the seed.
+ * A set of keys, stored as 128-bit hashes. It errs only if two keys have the same hash, which nobody can arrange
+ * without the hash key.
  *
  * <p>Takes about 24 to 48 bytes for each key, whatever its length, up to a bound if there is one. Confined to one thread.
  */
 public final class KeyHashes {
-    /* If there are more keys than the bound allows, only those of a part of all hashes are kept, half of them, then a quarter,
-     * and so on. Then one part after the other is gone through, and for each all keys are added once more. So it costs time to
-     * have little memory, and nothing has to be written. */
+    /* If the keys exceed the bound, the set keeps only a part of the hash space: a half, then a quarter, and so on. The caller then
+     * goes through the parts, and adds all keys again for each. That trades time for memory, and needs no file. */
 
     private static final int SMALLEST = 1 << 10;
 
@@ -21,30 +20,26 @@ public final class KeyHashes {
     private final int most;
     private int size;
     private boolean holdsZero;
-    /** How many parts there are, a power of two, and which one is held. */
+    /** The number of parts, a power of two. */
     private int parts = 1;
 
     private int part;
 
-    /**
-     * Without a bound.
-     *
-     * @param key of the hash: not to be guessed by who chooses the keys
-     */
+    /** A set without a bound. */
     public KeyHashes(HashKey key) {
         this(key, Integer.MAX_VALUE);
     }
 
     /**
-     * @param key of the hash: not to be guessed by who chooses the keys
-     * @param most how many keys are held at a time, about
+     * @param key of the hash; clients must not be able to guess it
+     * @param most about how many keys the set holds at a time
      */
     public KeyHashes(HashKey key, int most) {
         this.hash = key.hash();
         this.most = most;
     }
 
-    /** How many keys may be held in a memory of so many bytes, if a sixteenth of it is for them, and as much while they move. */
+    /** How many keys fit into a sixteenth of so many bytes. The table needs as much again while it is resized. */
     public static int most(long memory) {
         long places = Long.highestOneBit(Math.max(SMALLEST, memory / 16 / 16));
         return (int) (Math.min(1 << 27, places) / 10 * 7);
@@ -74,7 +69,7 @@ public final class KeyHashes {
         return (high & (parts - 1)) == part;
     }
 
-    /** Goes on to the next part, to which all keys are to be added again; false if that was the last. */
+    /** Goes to the next part, for which the caller adds all keys again; false if there is none. */
     public boolean nextPart() {
         part++;
         size = 0;
@@ -83,7 +78,7 @@ public final class KeyHashes {
         return part < parts;
     }
 
-    /** Whether it is known that a key was not among them: it is of the present part, and was not added. */
+    /** Whether a key is known to be absent: it belongs to the present part, and was not added. */
     public boolean lacks(int database, ByteBuffer key) {
         hash(database, key);
         return isOfPart(hash.high()) && !containsHash();
@@ -121,7 +116,7 @@ public final class KeyHashes {
         refill(2 * table.length);
     }
 
-    /** Moves those of the present part to another table. */
+    /** Moves the hashes of the present part to a new table. */
     private void refill(int length) {
         long[] other = new long[length];
         int moved = 0;
@@ -145,7 +140,7 @@ public final class KeyHashes {
         return 1;
     }
 
-    /** Where it stands, or may be put. */
+    /** The index of a hash, or the free index where it belongs. */
     private static int place(long[] in, long high, long low) {
         int mask = in.length - 2;
         int at = (int) (low << 1) & mask;

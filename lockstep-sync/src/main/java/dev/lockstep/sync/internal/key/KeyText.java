@@ -5,15 +5,14 @@ import java.nio.charset.CharacterCodingException;
 import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 
-/** Shows a key: as the text that it is, and what is no printable text of it as {@code \xHH}. */
+/** Prints a key as text, with {@code \xHH} for each byte that is not printable. */
 public final class KeyText {
 
-    /** Of a key that is part of a message. */
+    /** How many bytes of a key a message shows. */
     private static final int BRIEF = 100;
 
     private KeyText() {}
 
-    /** The whole key. */
     public static String of(byte[] key) {
         String text;
         try {
@@ -28,7 +27,7 @@ public final class KeyText {
         return escaped(text, Character.MAX_CODE_POINT);
     }
 
-    /** For messages, in single quotes: no more than its beginning, and how long it is if that is not all. */
+    /** For use between single quotes in a message: the beginning of a key, and its length if it was cut. */
     public static String brief(byte[] data, int from, int length) {
         if (length <= BRIEF) {
             return quotable(data, from, from + length);
@@ -65,7 +64,7 @@ public final class KeyText {
         }
     }
 
-    /** Not what moves the cursor, turns the direction of writing or cannot be seen. */
+    /** False for characters that move the cursor, change the writing direction or are invisible. */
     private static boolean isPrintable(int point) {
         return switch (Character.getType(point)) {
             case Character.CONTROL,

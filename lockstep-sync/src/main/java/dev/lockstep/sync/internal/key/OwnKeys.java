@@ -5,24 +5,23 @@ import java.nio.charset.StandardCharsets;
 import java.util.List;
 
 /**
- * The keys that a copy keeps for itself in database 0 of its target. They are no part of the data.
+ * The keys that a copy keeps for itself in database 0 of its target. They are not part of the data.
  *
  * <pre>
  * {TAG}              how far a slot has come           written by SentTransaction, with the data
- *                    signs, in every 64th slot         Canaries
- * {TAG}:wait         something that WAIT waits for     Replicated
+ *                    canaries, in every 64th slot      Canaries
+ * {TAG}:wait         something that WAIT waits for     ReplicaWait
  * {TAG}:copy:N       only within one transaction       CrossSlots
- * {TAG of 0}:lanes   phase and position of each shard  TargetStore, by order of ShardMemory
+ * {TAG of 0}:lanes   phase and position of each shard  TargetStore, for ShardRecordWriter
  *                    which keys, and from where        TargetStore
  * {TAG of 0}:doubts  keys to be copied again           DoubtStore
  * {TAG of 0}:owner   whose target it is, and :epoch    Ownership
  * </pre>
  *
- * <p>What they mean for those who run a copy: docs/sync.md.
+ * <p>docs/sync.md explains them to operators.
  */
 public final class OwnKeys {
 
-    /** All of them begin so. */
     public static final String PREFIX = "lockstep:ck:";
 
     private static final String SLOT_0 = checkpoints(0);
@@ -49,7 +48,7 @@ public final class OwnKeys {
         return checkpoints(slot) + ":wait";
     }
 
-    /** What all of them begin with. */
+    /** {@link #PREFIX} as bytes. */
     public static byte[] beginning() {
         return BEGINNING.clone();
     }

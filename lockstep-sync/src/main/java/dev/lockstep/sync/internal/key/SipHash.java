@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.key;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 
-/** SipHash-2-4 with 128 bits: a hash under a key, which who does not know the key cannot make collide. Not thread-safe. */
+/** SipHash-2-4 with 128 bits: a keyed hash, whose collisions cannot be constructed without the key. Not thread-safe. */
 public final class SipHash {
 
     private final long key0;
@@ -25,7 +25,6 @@ public final class SipHash {
         reset();
     }
 
-    /** Begins anew, with nothing hashed. */
     public void reset() {
         v0 = key0 ^ 0x736f6d6570736575L;
         v1 = key1 ^ 0x646f72616e646f6dL ^ 0xee;
@@ -48,7 +47,7 @@ public final class SipHash {
         tail = word >>> (64 - shift);
     }
 
-    /** Hashes what remains in a buffer, whose position stays as it is. */
+    /** Hashes the remaining bytes of a buffer, without changing its position. */
     public void add(ByteBuffer bytes) {
         ByteBuffer data = bytes.duplicate().order(ByteOrder.LITTLE_ENDIAN);
         while (data.remaining() >= 8) {
@@ -69,7 +68,7 @@ public final class SipHash {
         }
     }
 
-    /** Ends the hash: {@link #high} and {@link #low} are of all that was added. */
+    /** Completes the hash, for {@link #high} and {@link #low}. */
     public void finish() {
         compress(tail | length << 56);
         v2 ^= 0xee;

@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.key;
 import dev.lockstep.topology.internal.KeySlot;
 import java.nio.charset.StandardCharsets;
 
-/** A short text for each slot of a Redis Cluster that, in braces, brings a key into it. */
+/** A short hash tag for each slot of a Redis Cluster. */
 public final class SlotTags {
 
     private static final int RADIX = 36;

@@ -13,17 +13,16 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
-/** Signs all over a target which vanish when it loses what it was given of a source shard. Confined to one thread. */
+/** Markers across the target that vanish if it loses the data of a source shard. Confined to one thread. */
 public final class Canaries {
-    /* Who empties a target, and a server that comes back without its data, takes the signs along with everything else. The
-     * checkpoints do not show that: a slot without one is one for which there was nothing to do, and the next transaction
-     * writes it anew. So each sign is written once. They lie in every 64th slot, so that each node has some, unless it
-     * owns hardly anything.
+    /* A flush of the target removes the canaries with everything else, and so does a server that restarts without its
+     * data. The checkpoints do not show such a loss: a slot without one looks like a slot that had no writes, and the
+     * next transaction recreates it. So each canary is written only once. Every 64th slot has one, so each node has
+     * some unless it owns very few slots.
      *
-     * A server that comes back with older data than it had, from an RDB or an AOF that lacks the latest writes, has the signs.
-     * What the target remembers of the source shard lies elsewhere, and speaks of what that server has lost as well. So it
-     * is written beside each sign too, and there it goes back with the data. The earliest of all these is where the copy has
-     * to go on: what other servers hold beyond that, their checkpoints say. */
+     * A server that restarts from an RDB or AOF without the latest writes still has its canaries. The shard's record is on another
+     * server, and still claims the lost writes. So the record is also written beside each canary, where it falls back together with
+     * the data. The copy resumes from the earliest of these records. The checkpoints say what other servers hold beyond that. */
 
     static final int EVERY = 64;
     private static final String LOST = "the target was emptied, or a server of it has come back without its data";
@@ -43,12 +42,11 @@ public final class Canaries {
         this.value = Long.toString(record.copyId());
     }
 
-    /** Puts them there. */
     public void write() throws Setback, InterruptedException {
         await(send("HSET", field, value));
     }
 
-    /** Writes beside them what is remembered from now on. */
+    /** Writes the latest record beside each canary. */
     void remember(ShardRecord latest) throws Setback, InterruptedException {
         await(send("HSET", beside(), latest.toString()));
     }
@@ -58,9 +56,9 @@ public final class Canaries {
     }
 
     /**
-     * Looks whether all are there.
+     * Checks that all canaries exist.
      *
-     * @return from where on the copy has to go on
+     * @return the record from which the copy must resume
      * @throws Divergence if one is missing, or a server has come back with data that are too old
      */
     public ShardRecord check() throws Setback, InterruptedException {
@@ -79,11 +77,7 @@ public final class Canaries {
         return earliest;
     }
 
-    /**
-     * Looks now and then whether they are there, without waiting.
-     *
-     * @throws Divergence if one was missing
-     */
+    /** Checks once a second, without waiting, and throws {@link Divergence} if a canary was missing. */
     void turn(long now) {
         if (asked.isEmpty() && now - askedAt >= LOOK_EVERY) {
             askedAt = now;
@@ -113,7 +107,7 @@ public final class Canaries {
         return told;
     }
 
-    /** An error says nothing of what is there. */
+    /** An error reply proves nothing, and is ignored. */
     private void judge(List<CompletableFuture<Reply>> replies) {
         for (CompletableFuture<Reply> reply : replies) {
             if (reply.isCompletedExceptionally() || reply.join() instanceof Reply.Failure) {

@@ -6,20 +6,14 @@ import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The place in the stream of one source shard up to which a slot of the target has come: written with the data, in the same
- * transaction.
+ * How far one slot of the target has come in the stream of one source shard. It is written in the same transaction as the data.
  *
- * @param copyId of the full copy that came before; what another one has left behind says nothing
+ * @param copyId of the preceding full copy; a checkpoint with another id is ignored
  * @param offset the end of the last unit that the slot holds
  */
 public record Checkpoint(long copyId, long offset) {
 
-    /**
-     * Reads what a field holds.
-     *
-     * @return null if there is none
-     * @throws Obstacle if it is no checkpoint
-     */
+    /** Parses a stored checkpoint; null for none. Throws {@link Obstacle} for any other text. */
     static @Nullable Checkpoint parse(byte @Nullable [] text) {
         if (text == null) {
             return null;

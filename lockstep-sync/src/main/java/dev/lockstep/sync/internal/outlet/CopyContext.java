@@ -20,7 +20,7 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 
-/** The things that the copies of all source shards into one target have in common. Thread-safe. */
+/** What the copies of all source shards into one target share. Thread-safe. */
 public final class CopyContext {
 
     private static final long UNANSWERED_BYTES = 4 << 20;
@@ -38,14 +38,12 @@ public final class CopyContext {
     private volatile TargetFacts facts = new TargetFacts(new TargetShape(false, 1), null, new HashKey(0, 0), () -> 0);
 
     /**
-     * What is wanted.
+     * The user's choices, as the copies of the shards need them.
      *
      * @param source as the user has named it, without secrets
-     * @param selection what is copied
-     * @param throttle how fast at the most
-     * @param replacesByNothing whether a source without a key may have the target's keys removed
+     * @param replacesByNothing whether an empty source may empty the target
      * @param acceptsLoss whether a source that has lost its data is copied all the same
-     * @param leftOut told, for people, what cannot be copied
+     * @param leftOut receives a warning for each thing that cannot be copied
      */
     public record Options(
             String source,
@@ -91,7 +89,7 @@ public final class CopyContext {
         return Outlets.open(target.owners().get(0), this);
     }
 
-    /** An outlet that is not connected yet. */
+    /** A node that is not connected yet. */
     Outlet outlet(NodeAddress node) {
         return new Outlet(node, UNANSWERED_BYTES, clock, patience, options.throttle());
     }
@@ -112,7 +110,7 @@ public final class CopyContext {
         return format;
     }
 
-    /** How the target tells when keys expire. */
+    /** How the target reports expiry times. */
     ExpiryTimes expiries() {
         RdbFormat format = facts.format();
         return format != null && !format.knows(RdbFormat.REDIS_7) ? ExpiryTimes.LEFT : ExpiryTimes.ABSOLUTE;
@@ -122,12 +120,12 @@ public final class CopyContext {
         return facts.shape().databases();
     }
 
-    /** A number like no other. */
+    /** A random id for a full copy. */
     public long newCopyId() {
         return facts.random().getAsLong();
     }
 
-    /** For the keys of a snapshot. */
+    /** An empty set for the keys of a snapshot, bounded by the size of the heap. */
     public KeyHashes noKeys() {
         return new KeyHashes(
                 facts.hashKey(), KeyHashes.most(Runtime.getRuntime().maxMemory()));
@@ -137,7 +135,7 @@ public final class CopyContext {
         return libraries;
     }
 
-    /** No key, of those that are met on the way. */
+    /** An empty set without a bound, for the keys that the stream names. */
     public KeyHashes noneMet() {
         return new KeyHashes(facts.hashKey());
     }

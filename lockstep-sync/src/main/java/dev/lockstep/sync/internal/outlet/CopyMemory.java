@@ -12,10 +12,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * The record that a deployment keeps of the copy that is made into it. Immutable.
  *
- * @param lanes the shards of its source
- * @param selection what is copied; null if that is not said, which means everything if there is a copy
- * @param source null if that is not said: format 1 did not
- * @param isBegun whether it has brought anything; if not, what the target has is somebody else's
+ * @param lanes the records of the source shards
+ * @param selection what is copied; null if not recorded, which for an existing copy means everything
+ * @param source null if not recorded, as in format 1
+ * @param isBegun whether the copy has written data; if not, the target's keys are not the copy's
  */
 public record CopyMemory(
         List<ShardRecord> lanes,
@@ -26,8 +26,8 @@ public record CopyMemory(
     public static final CopyMemory NOTHING = new CopyMemory(List.of(), null, null, false);
 
     /**
-     * Fields of {@link OwnKeys#RECORDS}, beside one for each source shard, which is called by its number. Add no more:
-     * released versions stop at a field that they do not know. {@link Notes} has room.
+     * Fields of {@link OwnKeys#RECORDS}, beside one for each source shard, which is named by its number. Add no more: released
+     * versions stop at a field that they do not know. {@link Notes} has room.
      */
     static final String SELECTION = "selection";
 

@@ -14,7 +14,7 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * Which deployment one is, in a form that can be written down: recognised again while one of its servers is left. Immutable.
+ * Identifies a deployment in a form that can be stored. It is recognised as long as one of its servers remains. Immutable.
  *
  * @param name of the primary, for sentinels; else empty
  * @param servers the ids of the nodes of a Redis Cluster, else addresses
@@ -42,7 +42,7 @@ public record DeploymentIdentity(Deployment.Mode mode, String name, Set<String> 
                 servers.collect(Collectors.toSet()));
     }
 
-    /** Whether the other one is the same deployment, though servers may have come and gone, or it may be asked in another way. */
+    /** Whether the other is the same deployment, even if servers have changed or it is addressed in another mode. */
     public boolean isSame(DeploymentIdentity other) {
         return (name.isEmpty() || other.name.isEmpty() || name.equals(other.name))
                 && !Collections.disjoint(servers, other.servers);

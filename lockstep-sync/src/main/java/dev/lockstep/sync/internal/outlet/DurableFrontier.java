@@ -2,15 +2,12 @@ package dev.lockstep.sync.internal.outlet;
 
 import java.util.concurrent.TimeUnit;
 
-/**
- * The offset up to which the target holds everything even if its primaries are replaced by their replicas. Confined to one
- * thread.
- */
+/** The offset up to which the target holds everything even after a failover. Confined to one thread. */
 public final class DurableFrontier {
-    /* A failover of the target takes back data and checkpoints together, slot by slot. But a slot that has lost something looks
-     * like one for which there was nothing to do. So what is remembered as done, from where on the stream will be read again,
-     * has to be on the replicas too: now and then all of them are waited for, on the connections that have written. Until
-     * they have it, the remembered place and the spool stay where they are. */
+    /* A failover of the target loses data and checkpoints together, slot by slot. But a slot that lost writes looks
+     * like a slot that had none. So the offset in the shard's record, from which the stream is read again, must be on
+     * the replicas too. Once a second WAIT is sent on the connections that wrote. The recorded offset and the spool
+     * advance only when the replicas have confirmed. */
 
     private static final long EVERY = TimeUnit.SECONDS.toNanos(1);
 
@@ -26,7 +23,7 @@ public final class DurableFrontier {
     }
 
     /**
-     * Asks, or looks at the answers.
+     * Sends WAIT, or checks its replies.
      *
      * @param frontier up to where everything has been committed
      * @return whether the durable offset has moved

@@ -15,7 +15,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 
-/** Notices when a server of the target evicts keys, which no reply to a write tells. Confined to one thread. */
+/** Notices when a server of the target evicts keys, which no reply to a write shows. Confined to one thread. */
 public final class Evictions {
     /* A server counts evictions since it started. The counts at the start of the full copy are noted in the target by run id, so
      * evictions are also noticed that happened while the copy was stopped. A server that is not noted counts from 0. */

@@ -3,26 +3,22 @@ package dev.lockstep.sync.internal.outlet;
 import dev.lockstep.sync.internal.trouble.Obstacle;
 
 /**
- * Adds a grace to the times of expiry that are written to a target which is not in step yet.
+ * Adds a grace to the expiry times that are written to a target which is not in step yet.
  *
- * <p>While a copy is behind, a key may be renewed at the source long before its old time is up, and the target, a primary that
- * expires keys by its own clock, would take it away before it hears of that: the renewal would then find nothing. So until the
- * copy is live every time of expiry is written far later than it is, and before that the true one is put in its place.
+ * <p>While a copy is behind, the source may renew a key long before it expires. The target is a primary that expires keys by its
+ * own clock, so it could remove the key before the renewal arrives. So until the copy is live, every expiry time is written far
+ * later than it is. The true times are restored just before the copy goes live.
  */
 public final class ExpiryGrace {
-    /* The grace is so long that a time that carries it can be told from any that does not, so that putting true times in place
-     * may be interrupted and begun again. The source's own expiries arrive as deletions meanwhile. */
+    /* The grace is so long that a time with grace cannot be mistaken for a true one. So restoring the true times can be interrupted
+     * and restarted. Meanwhile the source's own expiries arrive as deletions. */
 
     /** Milliseconds: 35,000 years. No time of a source is so late. */
     public static final long GRACE = 1L << 50;
 
     private ExpiryGrace() {}
 
-    /**
-     * A time with grace.
-     *
-     * @throws Obstacle if it is so late that it could not be told from one that has grace
-     */
+    /** @throws Obstacle if the time is so late that it could be mistaken for one with grace */
     public static long graced(long expireAt) {
         if (expireAt >= GRACE) {
             throw new Obstacle(

@@ -19,32 +19,30 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A walk over the keys that a target has of some slots, page by page. What the copy keeps for itself is passed over. Confined to
- * one thread; between two pages the target may be written to.
+ * Scans the target's keys in some slots, page by page, and skips the copy's own keys. Confined to one thread; the target may be
+ * written to between two pages.
  */
 public final class KeyWalk {
-    /* A key that is there all the while is seen, unless its slot goes from a node that has not been walked through to one that
-     * has. So nodes are asked for their slots before and after, and if these are not the same, or some are on their way, the
-     * walk has been in vain. */
+    /* The scan sees every key that exists throughout, unless its slot moves from a node that is not scanned yet to one that is. So
+     * each node is asked for its slots before and after. If they differ, or slots are moving, the scan fails. */
 
     private static final Words KEYSPACE = Words.of("INFO", "keyspace");
 
-    /** Which keys are wanted. */
     public enum Wanted {
         ALL,
-        /** Of each database all or none: none if no key there expires but the copy's own lease. */
+        /** Skips a database in which no key expires except the copy's own lease. */
         EXPIRING
     }
 
-    /** What is done with the keys of a page. */
+    /** Handles the keys of one page. */
     public interface Step {
         void take(Replies node, Outlet outlet, int database, List<byte[]> keys) throws Setback, InterruptedException;
     }
 
     /**
-     * Which keys are meant.
+     * The keys to scan.
      *
-     * @param slots by which they are chosen; those of a Redis Cluster, even if the target is none
+     * @param slots Redis Cluster slots, even if the target is not a cluster
      * @param only the only database; -1 for all
      */
     public record Scope(BitSet slots, Selection selection, int only) {
@@ -67,7 +65,6 @@ public final class KeyWalk {
     private final Map<Outlet, BitSet> owned = new HashMap<>();
     private String cursor = "0";
 
-    /** Begins. */
     public KeyWalk(Outlets outlets, Scope scope, Wanted wanted, Step step) throws Setback, InterruptedException {
         this.outlets = outlets;
         this.scope = scope;
@@ -84,14 +81,13 @@ public final class KeyWalk {
         }
     }
 
-    /** Walks through to the end. */
     void run() throws Setback, InterruptedException {
         while (page()) {
-            // on
+            // each page is handled by the step
         }
     }
 
-    /** Takes the next page; false if that was the last. */
+    /** Handles the next page; false if it was the last. */
     public boolean page() throws Setback, InterruptedException {
         Place place = left.peek();
         if (place != null) {
@@ -126,7 +122,7 @@ public final class KeyWalk {
         }
     }
 
-    /** Connections have database 0 selected, and will have again. */
+    /** A connection has database 0 selected, and {@link #leave} restores that. */
     static void select(Replies node, int database) throws Setback, InterruptedException {
         if (database != 0) {
             node.ask(Words.of("SELECT", Integer.toString(database)));
@@ -148,7 +144,7 @@ public final class KeyWalk {
             return List.of(0);
         }
         Replies node = outlet.replies();
-        // The lease may end at any time, so that it is counted at the moment in which it is looked for.
+        // The lease may expire at any time, so one transaction counts the keys and checks the lease.
         List<Reply> told = outlets.owns(outlet, 0)
                 ? node.together(KEYSPACE, Words.of("PTTL", OwnKeys.OWNER))
                 : List.of(node.ask(KEYSPACE));

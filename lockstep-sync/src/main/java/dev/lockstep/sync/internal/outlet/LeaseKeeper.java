@@ -9,7 +9,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Holds the target for this process, and prolongs its lease while it lives. Runs on a thread of its own. */
+/** Takes the target's lease for this process, and renews it on a thread of its own. */
 public final class LeaseKeeper implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(LeaseKeeper.class);
@@ -27,7 +27,7 @@ public final class LeaseKeeper implements AutoCloseable {
         thread.setDaemon(true);
     }
 
-    /** Takes the target, looks at it, and keeps it. */
+    /** Takes the lease, reads the target's facts and records, and starts the renewals. */
     public static LeaseKeeper start(CopyContext context) throws InterruptedException {
         LeaseKeeper keeper = new LeaseKeeper(context);
         try {
@@ -70,7 +70,7 @@ public final class LeaseKeeper implements AutoCloseable {
         }
     }
 
-    /** What the target remembered of a copy when it was taken. */
+    /** The target's record of a copy at the time when the lease was taken. */
     public CopyMemory memory() {
         return memory;
     }
@@ -100,7 +100,7 @@ public final class LeaseKeeper implements AutoCloseable {
         }
     }
 
-    /** Prolongs the lease no more. */
+    /** Stops renewing the lease. */
     public void rest() throws InterruptedException {
         thread.interrupt();
         thread.join();

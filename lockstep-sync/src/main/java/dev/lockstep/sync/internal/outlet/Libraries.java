@@ -16,14 +16,11 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * The libraries of functions that the source shards have, as their snapshots say: those that only the target has are removed.
- * Thread-safe.
- */
+/** Collects the function libraries in the source shards' snapshots, and removes those that only the target has. Thread-safe. */
 public final class Libraries {
-    /* Every primary of a deployment has all libraries, and every source shard tells of them for itself. So nothing is removed
-     * before the snapshots of all shards have been read; and nothing any more once a shard's stream has changed a library,
-     * because that may be one that no snapshot has. */
+    /* Every primary of a deployment has all libraries, and each source shard sends its own copy. So nothing is
+     * removed until all snapshots have been read. Nothing is removed after a stream has changed a library either,
+     * because no snapshot may have that one. */
 
     private static final Logger LOG = LoggerFactory.getLogger(Libraries.class);
     private static final Pattern NAME = Pattern.compile("\\A#!\\S+[^\\n]*?[ \\t]name=(\\S+)", Pattern.CASE_INSENSITIVE);
@@ -39,7 +36,7 @@ public final class Libraries {
         lanes = Set.copyOf(numbers);
     }
 
-    /** The name of a library, which its first line tells; null if it does not. */
+    /** The name in a library's first line; null if there is none. */
     public static @Nullable String name(String code) {
         Matcher name = NAME.matcher(code);
         return name.find() ? name.group(1) : null;
@@ -51,9 +48,9 @@ public final class Libraries {
     }
 
     /**
-     * The snapshot of a source shard has these, and all of them have been carried over; removes what no shard has.
+     * Records the libraries that were copied from a shard's snapshot, and removes those that no shard has.
      *
-     * @param names null among them if one is not known
+     * @param names contains null if a name is unknown
      */
     public synchronized void copied(int lane, Set<@Nullable String> names, Iterable<Replies> nodes)
             throws Setback, InterruptedException {

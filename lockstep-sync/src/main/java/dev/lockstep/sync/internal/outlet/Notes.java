@@ -12,7 +12,6 @@ public final class Notes {
 
     static final String KEY = OwnKeys.checkpoints(0);
 
-    /** What is noted. */
     public enum Note {
         /** Of a shard: it has been live, when its primary had this run id. */
         LIVE(true),
@@ -33,12 +32,12 @@ public final class Notes {
     private final Replies records;
     private final int lane;
 
-    /** Those of the whole copy. */
+    /** For the notes of the whole copy. */
     public Notes(TargetStore store) {
         this(store, 0);
     }
 
-    /** Those of the whole copy, and of one source shard. */
+    /** For the notes of the whole copy and of one source shard. */
     public Notes(TargetStore store, int lane) {
         this.records = store.records();
         this.lane = lane;

@@ -16,7 +16,7 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The way of one source shard to one node of the target: requests in order, of which so many bytes may be unanswered.
+ * One source shard's connection to one node of the target. It sends requests in order, and bounds the unanswered bytes.
  *
  * <p>One thread writes and waits; replies come on the connection's event loop.
  */
@@ -37,18 +37,17 @@ public final class Outlet implements Link.Fate, AutoCloseable {
     private @Nullable Trouble trouble;
 
     /**
-     * What has gone wrong.
+     * A failure of the connection, or an error reply.
      *
-     * @param fatal whether it will go wrong again
-     * @param place of what was refused in its snapshot or stream; -1 if it is none of these
+     * @param fatal whether a retry would fail too
+     * @param place of the refused item in the snapshot or stream; -1 if unknown
      */
     public record Trouble(String why, boolean fatal, long place) {}
 
     /**
-     * @param mostBytes that may be unanswered when more is written
+     * @param mostBytes how many bytes may be unanswered before a send waits
      * @param clock monotonic nanoseconds
      * @param patience how long an answer is waited for
-     * @param throttle what is waited for before anything is sent
      */
     public Outlet(NodeAddress node, long mostBytes, LongSupplier clock, Duration patience, Throttle throttle) {
         this.throttle = throttle;
@@ -67,7 +66,6 @@ public final class Outlet implements Link.Fate, AutoCloseable {
         return node;
     }
 
-    /** For single questions. */
     public Replies replies() {
         return new Replies(link(), patience);
     }
@@ -82,7 +80,7 @@ public final class Outlet implements Link.Fate, AutoCloseable {
     /**
      * Sends requests, once there is room for them. Their buffer is released, whatever happens.
      *
-     * @param replies how many there will be to them, 0 if the rest of the last request is still to come
+     * @param replies how many replies to expect; 0 if the last request is not complete yet
      * @param receiver of the replies, on the event loop
      */
     public void send(ByteBuf requests, int replies, Consumer<Reply> receiver) throws Setback, InterruptedException {
@@ -142,7 +140,7 @@ public final class Outlet implements Link.Fate, AutoCloseable {
         await(() -> unanswered == 0);
     }
 
-    /** Throws what has gone wrong meanwhile, if something has. */
+    /** Throws the recorded failure, or the timeout of a node that does not answer. */
     public void check() throws Setback {
         lock.lock();
         try {
@@ -155,7 +153,7 @@ public final class Outlet implements Link.Fate, AutoCloseable {
         }
     }
 
-    /** What goes wrong is told to whoever writes next, or waits. Only the first trouble counts. */
+    /** Records a failure, which the next write or wait throws. Only the first one counts. */
     public void fail(Trouble told) {
         lock.lock();
         try {
@@ -198,7 +196,7 @@ public final class Outlet implements Link.Fate, AutoCloseable {
         }
     }
 
-    /** A server that was frozen, or a network that is gone, closes no connection. */
+    /** A frozen server or a broken network does not close the connection. */
     private void throwIfSilent(long since) throws Setback {
         if (clock.getAsLong() - since > patience.toNanos()) {
             throw new Setback(node + " has not answered for " + patience.toMillis() + " ms");

@@ -13,8 +13,8 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 
 /**
- * The connections of one source shard to all primaries of the target, for as long as nothing changes there: the first trouble
- * ends them all. Confined to one thread.
+ * One source shard's connections to all primaries of the target. The first failure or change of topology ends them all. Confined to
+ * one thread.
  */
 public final class Outlets implements Route, AutoCloseable {
 
@@ -36,7 +36,7 @@ public final class Outlets implements Route, AutoCloseable {
         this.bySlot = owners.stream().map(byNode::get).toArray(Outlet[]::new);
     }
 
-    /** Connects to all, in the name of the target's owner: nobody else writes there from then on. */
+    /** Connects to all primaries as the target's owner, and kills the connections of former owners. */
     static Outlets open(CopyContext context) throws Setback, InterruptedException {
         Outlets outlets = new Outlets(context.target(), context);
         List<Outlet> every = new ArrayList<>(outlets.byNode.values());
@@ -44,10 +44,10 @@ public final class Outlets implements Route, AutoCloseable {
         boolean made = false;
         try {
             connect(every, context, context.ownership().connectionName());
-            // A Valkey in import mode does not let keys expire under who says this; others do not know the word.
+            // A Valkey in import mode expires no keys for a client that sends this. Other servers refuse it.
             every.forEach(outlet -> outlet.link().call(Words.of("CLIENT", "IMPORT-SOURCE", "ON")));
             Replies records = outlets.records.replies();
-            context.ownership().renew(records); // who is not the owner has nobody cut off
+            context.ownership().renew(records); // only the owner may kill connections
             for (Outlet outlet : outlets.all()) {
                 context.ownership().expelOthers(outlet.replies());
             }
@@ -61,7 +61,7 @@ public final class Outlets implements Route, AutoCloseable {
         }
     }
 
-    /** A single connection, by which nothing is copied. */
+    /** A single connection that carries no copied data. */
     static Outlet open(NodeAddress node, CopyContext context) throws Setback, InterruptedException {
         Outlet outlet = context.outlet(node);
         connect(List.of(outlet), context, "lockstep-keeper");
@@ -118,22 +118,21 @@ public final class Outlets implements Route, AutoCloseable {
         return new ArrayList<>(byNode.values());
     }
 
-    /** For single questions to each of them. */
     public List<Replies> replies() {
         return byNode.values().stream().map(Outlet::replies).toList();
     }
 
-    /** To the owner of slot 0, for what is remembered of the copy: always in database 0. */
+    /** The connection for the copy's records: to the owner of slot 0, always in database 0. */
     public Outlet records() {
         return records;
     }
 
-    /** Some slot that goes through an outlet. */
+    /** Any slot that this node owns. */
     int slotOf(Outlet outlet) {
         return sharded ? owners.indexOf(outlet.node()) : 0;
     }
 
-    /** @throws Setback if something has gone wrong, or somebody else is the primary of a shard now */
+    /** @throws Setback if a connection has failed, or a shard has another primary now */
     public void check() throws Setback {
         records.check();
         for (Outlet outlet : byNode.values()) {

@@ -14,22 +14,21 @@ import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lets one process at a time write to a target as its copy, by a lease in the target itself. Thread-safe.
+ * Lets only one process at a time copy to a target, by a lease in the target itself. Thread-safe.
  *
  * <p>After a crash its successor takes over when the lease ends.
  */
 public final class Ownership {
-    /* A lease alone is not enough: a process that stood still for a while does not know that its lease is over, and what it
-     * has sent may still be on its way. So whoever takes over has all connections of its predecessors cut, at the server, on
-     * each node before it writes there; their names say who they are. And whoever makes a connection looks, after he has
-     * named it, whether he is still the owner. Either his name is there when the new owner looks for such, or he looks after
-     * the new owner has come, and finds out.
+    /* A lease alone is not enough: a paused process does not know that its lease has ended, and its requests may still be in
+     * transit. So a new owner kills its predecessors' connections on each node before it writes there; it recognises them by their
+     * names. And a process names each new connection first, and then checks that it is still the owner. So either the new owner
+     * finds that name, or the old owner's check comes after the takeover and fails.
      *
-     * The lease is renewed while the process lives. Where it is kept, in slot 0 of the target, a failover may lose the latest
-     * renewal, or the latest owner. The one that was lost finds somebody else's name there, or a later epoch, and stops.
+     * The owner renews the lease while it runs. The lease is in slot 0 of the target, where a failover may lose the latest renewal
+     * or the latest owner. An owner that was lost finds another name there, or a later epoch, and stops.
      *
-     * If even the epoch is gone, the target was emptied. Whoever was its owner may take it again: of two only one can. But a
-     * deployment can also lead to another server than before, whose data is nobody's to remove; so that has to be empty too. */
+     * If the epoch is gone too, the target was emptied. A former owner may then take the lease again; of two only one succeeds. But
+     * the deployment may also lead to another server than before, whose data must not be removed. So such a server must be empty. */
 
     private static final String NAME = "lockstep-sync-";
     private static final long LEASE_MILLIS = 10_000;
@@ -39,27 +38,27 @@ public final class Ownership {
     private final String run;
     private volatile long epoch;
     private volatile String server = "";
-    /** Why it is the owner no more. */
+    /** Why this process lost the target; null if it has not. */
     private volatile @Nullable String lost;
 
     /**
-     * @param owner who this process is, for people
-     * @param run a word like no other
+     * @param owner describes this process in messages
+     * @param run a random id of this run
      */
     public Ownership(String owner, String run) {
         this.owner = owner + " (run " + run + ")";
         this.run = run;
     }
 
-    /** How the connections that write are named. */
+    /** The name of the connections that write. */
     String connectionName() {
         return NAME + epoch + "-" + run;
     }
 
     /**
-     * Becomes the owner; waits for the end of a lease that nobody prolongs.
+     * Takes the lease. Waits for the end of a lease that is not being renewed.
      *
-     * @throws Obstacle if somebody else is the owner, and alive, with its name
+     * @throws Obstacle if another live process is the owner; the message names it
      */
     void acquire(Replies node) throws Setback, InterruptedException {
         long left = Long.MAX_VALUE;
@@ -80,7 +79,7 @@ public final class Ownership {
         server = serverRun(node);
     }
 
-    /** Prolongs the lease, to be called every second or two. */
+    /** Renews the lease. Call it every second or two. */
     void renew(Replies node) throws Setback, InterruptedException {
         String now = Replies.text(node.ask(Words.of("GET", OwnKeys.OWNER)));
         if (now == null && mayReturn(node)) {
@@ -99,9 +98,9 @@ public final class Ownership {
     }
 
     /**
-     * Whether the lease only ended while nobody could be asked, and nobody came; or the target was emptied.
+     * Whether this process may take a missing lease again: it expired without a new owner, or the target was emptied.
      *
-     * @throws Obstacle if this is another server, with data of its own: it is not the one that was to be written to
+     * @throws Obstacle if this is another server, with data of its own
      */
     private boolean mayReturn(Replies node) throws Setback, InterruptedException {
         String latest = Replies.text(node.ask(Words.of("GET", OwnKeys.EPOCH)));
@@ -123,7 +122,7 @@ public final class Ownership {
         return Objects.requireNonNullElse(server.field("run_id"), "unknown");
     }
 
-    /** Cuts what former owners have left at a node. */
+    /** Kills the connections of former owners at a node. */
     void expelOthers(Replies node) throws Setback, InterruptedException {
         String list = Replies.text(node.ask(Words.of("CLIENT", "LIST", "TYPE", "NORMAL")));
         for (String line : String.valueOf(list).split("\n", -1)) {
@@ -145,7 +144,7 @@ public final class Ownership {
         return null;
     }
 
-    /** @throws Obstacle if somebody else is the owner, or the target is not the one it was */
+    /** @throws Obstacle if another process is the owner, or the target is another server now */
     public void check() {
         String why = lost;
         if (why != null) {
@@ -153,14 +152,14 @@ public final class Ownership {
         }
     }
 
-    /** What makes it this process's again in a database that is emptied in the same transaction. */
+    /** The commands that restore the lease and the epoch, for the transaction that flushes the target. */
     public List<Words> claim() {
         return List.of(
                 Words.of("SET", OwnKeys.OWNER, owner, "PX", Long.toString(LEASE_MILLIS)),
                 Words.of("SET", OwnKeys.EPOCH, Long.toString(epoch)));
     }
 
-    /** Lets go of it, so that a successor need not wait. */
+    /** Deletes the lease, so that a successor need not wait. */
     void release(Replies node) throws Setback, InterruptedException {
         if (owner.equals(Replies.text(node.ask(Words.of("GET", OwnKeys.OWNER))))) {
             node.ask(Words.of("DEL", OwnKeys.OWNER));

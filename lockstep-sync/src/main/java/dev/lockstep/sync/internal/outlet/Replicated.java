@@ -13,12 +13,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.LongSupplier;
 
-/**
- * Makes sure that the replicas of the target hold what its primaries have taken by some connections. Confined to one thread.
- */
+/** Waits until the target's replicas hold what some connections have written to its primaries. Confined to one thread. */
 public final class Replicated {
-    /* WAIT speaks of what its own connection has written, and of nothing if that is nothing. So each connection writes a
-     * little when it is made: then WAIT covers whatever the node had taken by then, too. */
+    /* WAIT covers only its own connection's writes, and nothing if there were none. So each new connection writes one key. WAIT
+     * then also covers everything that the node had accepted before. */
 
     private static final String WAIT_MILLIS = "200";
 
@@ -34,7 +32,7 @@ public final class Replicated {
         this.patience = patience;
     }
 
-    /** By these connections, which have just been made. */
+    /** For connections that have just been opened. */
     public static Replicated by(Outlets outlets, CopyContext context) throws Setback, InterruptedException {
         List<Outlet> all = outlets.all();
         all.add(outlets.records());
@@ -45,7 +43,7 @@ public final class Replicated {
         return new Replicated(context.target(), all, context.patience());
     }
 
-    /** Asks, if nothing is being asked. */
+    /** Sends WAIT, unless one is outstanding. */
     void ask() {
         if (asked.isEmpty()) {
             for (Outlet outlet : outlets) {
@@ -64,7 +62,7 @@ public final class Replicated {
         return asked.stream().allMatch(CompletableFuture::isDone);
     }
 
-    /** Takes the answers: whether the replicas hold all that had been taken when it was asked. */
+    /** Consumes the replies; true if the replicas hold everything that was written before the WAIT. */
     boolean take() {
         boolean all = true;
         for (int i = 0; i < asked.size(); i++) {
@@ -77,7 +75,7 @@ public final class Replicated {
         return all;
     }
 
-    /** Waits until the replicas hold all that has been taken. */
+    /** Waits until the replicas hold everything written so far. */
     public void await(LongSupplier clock) throws Setback, InterruptedException {
         long since = clock.getAsLong();
         if (isAsked()) {

@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.outlet;
 
-/** Which connection leads to which slot of the target. */
+/** Maps each slot of the target to its connection. */
 public interface Route {
 
     /** Whether keys of different slots must not come in one command, and there is one database only. */

@@ -11,19 +11,19 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The target's record of one source shard: from where on its stream has to be read again, or how far its full copy is. Lags
- * behind what the target holds, never before it. Immutable.
+ * The target's record of one source shard: the offset from which its stream must be read again, or the progress of its full copy.
+ * It may lag behind the target's data, but is never ahead. Immutable.
  *
  * @param lane a number that stays with the source shard
- * @param copyId like no other: a number for each full copy
+ * @param copyId a random id of the full copy
  * @param phase whether the full copy is done
  * @param history in which the offset counts
- * @param offset where the snapshot stands, then what every slot of the target holds
- * @param database selected there
- * @param copiedTo before which everything of the snapshot has been carried over
- * @param mends how often single keys have been put right since the full copy
+ * @param offset that of the snapshot; later the offset that every slot of the target has reached
+ * @param database the one selected at that offset
+ * @param copiedTo the position in the snapshot before which everything has been copied
+ * @param repairs how often single keys have been repaired since the full copy
  * @param snapshot to which snapshot {@code copiedTo} belongs
- * @param slots of which its stream tells, as far as has been applied: see {@code Custody}
+ * @param slots the slots that its stream covers, as far as it has been applied: see {@code Custody}
  */
 public record ShardRecord(
         int lane,
@@ -37,15 +37,15 @@ public record ShardRecord(
         String snapshot,
         List<SlotRange> slots) {
 
-    /** Which part of the work is to be gone on with; what is to be done again goes back to an earlier one. */
+    /** Where the work resumes. The phase goes back if work must be repeated. */
     public enum Phase {
-        /** The snapshot is being carried over. */
+        /** The snapshot is being copied. */
         COPY,
-        /** The target holds the snapshot, and takes units of the stream; times of expiry have grace. */
+        /** The target holds the snapshot, and takes units of the stream; expiry times have grace. */
         CATCH_UP,
-        /** The target has been live, and is behind: some times of expiry have grace, and some keys may be gone too early. */
+        /** The target has been live, and is behind: some expiry times have grace, and some keys may be gone too early. */
         BEHIND,
-        /** The target has been in step, times of expiry are true. */
+        /** The target has been in step, expiry times are true. */
         LIVE,
         /** The target has been seen to differ: only a full copy helps. */
         DIVERGED
@@ -77,10 +77,10 @@ public record ShardRecord(
     }
 
     /**
-     * From where on the copy has to go on, if a server of the target holds no more than it did when this was the record.
+     * The record to resume from, if a server of the target has only the data that it had when this record was written.
      *
      * @param latest written after this, or right before it
-     * @throws Divergence if nothing of the stream brings back what that server lacks
+     * @throws Divergence if the stream cannot restore what that server lacks
      */
     ShardRecord until(ShardRecord latest) {
         boolean isOlder = offset < latest.offset;

@@ -21,8 +21,8 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A walk over all keys of a copy that its target has in some slots: to remove those that do not belong there, or to put their true times of
- * expiry in place. What the copy keeps for itself is passed over. Confined to one thread.
+ * Scans the copied keys in some slots of the target, to remove those that do not belong there or to restore their true expiry
+ * times. Skips the copy's own keys. Confined to one thread.
  */
 public final class Sweep {
 
@@ -34,7 +34,7 @@ public final class Sweep {
     private final BitSet slots;
     private final Selection selection;
 
-    /** @param slots by which keys are chosen; those of a Redis Cluster, even if the target is none */
+    /** @param slots Redis Cluster slots, even if the target is not a cluster */
     public Sweep(Outlets outlets, BitSet slots, Selection selection) {
         this.selection = selection;
         this.outlets = outlets;
@@ -55,11 +55,7 @@ public final class Sweep {
                 .run();
     }
 
-    /**
-     * The keys that the target has.
-     *
-     * @param lacking how many of them {@link #allBut} would remove
-     */
+    /** How many keys the target has, and how many of them {@link #allBut} would remove. */
     public record Count(long all, long lacking) {}
 
     /** Counts, and changes nothing. */
@@ -76,7 +72,7 @@ public final class Sweep {
         return new Count(all[0], lacking[0]);
     }
 
-    /** Whether no such key is found. If there may be many others to be looked through, they are not: then it says no. */
+    /** Whether the target has no such key. Returns false if a few pages of a scan do not settle that. */
     public boolean findsNothing() throws Setback, InterruptedException {
         boolean[] found = {false};
         KeyWalk walk = walk(-1, (node, outlet, database, keys) -> found[0] |= !keys.isEmpty());
@@ -92,17 +88,17 @@ public final class Sweep {
         return false;
     }
 
-    /** Whether such a key is found, however many others have to be looked through. */
+    /** Whether the target has such a key. Scans as far as needed. */
     public boolean findsSome() throws Setback, InterruptedException {
         boolean[] found = {false};
         KeyWalk walk = walk(-1, (node, outlet, database, keys) -> found[0] |= !keys.isEmpty());
         while (walk.page() && !found[0]) {
-            // on
+            // until a key is found
         }
         return found[0];
     }
 
-    /** Puts true times in the place of those with {@link ExpiryGrace#GRACE grace}, page by page. */
+    /** Removes the {@link ExpiryGrace#GRACE grace} from expiry times, page by page. */
     public KeyWalk trueTimes() throws Setback, InterruptedException {
         return new KeyWalk(
                 outlets,
@@ -111,7 +107,7 @@ public final class Sweep {
                 (node, outlet, database, keys) -> trueTimes(node, outlet, keys));
     }
 
-    /** The same for keys of one node and of its database that is selected. */
+    /** Removes the grace from some keys in the selected database of one node. */
     static void trueTimes(Replies node, Outlet outlet, List<byte[]> keys) throws Setback, InterruptedException {
         if (keys.isEmpty()) {
             return;
@@ -147,7 +143,7 @@ public final class Sweep {
     /**
      * Sends a command for each of these keys, all at once, and waits for the replies.
      *
-     * @param more what stands behind each key; null for nothing
+     * @param more the argument after each key; null for none
      */
     private static void call(
             Outlet outlet, List<byte[]> keys, byte[] command, @Nullable List<byte[]> more, Consumer<Reply> receiver)
@@ -155,7 +151,8 @@ public final class Sweep {
         if (keys.isEmpty()) {
             return;
         }
-        // The walk for true times begins again whenever the stream is a second late, as it would be behind each page.
+        // Removing the grace is not throttled: it restarts whenever the stream is a second late, as it would be after
+        // each throttled page.
         boolean throttled = Arrays.equals(command, UNLINK);
         if (throttled) {
             outlet.take(keys.size());

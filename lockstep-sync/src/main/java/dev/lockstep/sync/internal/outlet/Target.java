@@ -15,7 +15,7 @@ import java.util.Map;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
-/** The deployment that is written to: who owns which of its slots now. Thread-safe; its watcher is its owner's to close. */
+/** The current primaries of the target and their slots. Thread-safe; the caller closes the watcher. */
 public final class Target {
 
     private final TopologyWatcher watcher;
@@ -46,7 +46,7 @@ public final class Target {
         return primaries;
     }
 
-    /** What is known of the nodes of a shard, for people. */
+    /** What is known of the nodes of a shard, as text for the user. */
     public static String seen(Shard shard) {
         String nodes = Stream.concat(Stream.ofNullable(shard.primary()), shard.replicas().stream())
                 .map(Node::toString)
@@ -72,7 +72,7 @@ public final class Target {
         return owners;
     }
 
-    /** Whether somebody is known as a primary, and answers as far as known. */
+    /** Whether the topology lists this node as a primary. */
     boolean isPrimary(NodeAddress node) {
         return watcher.current().shards().stream()
                 .anyMatch(shard ->
@@ -92,7 +92,7 @@ public final class Target {
         return 0;
     }
 
-    /** Somebody has good reason to doubt what is known of a node. */
+    /** Makes the watcher check a node again. */
     void suspect(NodeAddress node, String why) {
         watcher.suspect(node, why);
     }

@@ -19,8 +19,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * The facts about a target that do not change while it is copied to.
  *
- * @param format in which it writes values itself; null before it was asked
- * @param hashKey for what is only compared within one run
+ * @param format the target's own RDB format; null until it was asked
+ * @param hashKey for hashes that are compared only within one run
  * @param random numbers that nobody can guess
  */
 record TargetFacts(TargetShape shape, @Nullable RdbFormat format, HashKey hashKey, LongSupplier random) {
@@ -58,7 +58,10 @@ record TargetFacts(TargetShape shape, @Nullable RdbFormat format, HashKey hashKe
         return there;
     }
 
-    /** Those of one word: others that change keys are older than any target. One that does not say is taken to know all. */
+    /**
+     * Asks only for commands without a subcommand: the others that change keys are older than any target. A server that does not
+     * answer is assumed to know all.
+     */
     private static Set<ReplicatedCommand> unknown(Replies node) throws Setback, InterruptedException {
         List<ReplicatedCommand> commands = new ArrayList<>();
         List<String> question = new ArrayList<>(List.of("COMMAND", "INFO"));

@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.outlet;
 
-/** The target's refusal of something that it will refuse again; for the lane, which knows what stood at its place. */
+/** An error reply of the target that a retry would get again. The shard's copy can look up which key was at its {@link #place}. */
 public final class TargetRefused extends RuntimeException {
 
     private final long place;
@@ -10,7 +10,7 @@ public final class TargetRefused extends RuntimeException {
         this.place = trouble.place();
     }
 
-    /** Where what was refused stood in the snapshot or the stream; -1 if that is not known. */
+    /** The position of the refused item in the snapshot or the stream; -1 if unknown. */
     public long place() {
         return place;
     }

@@ -17,10 +17,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Reads and writes what a target remembers of the copies that are made into it: how far each slot has come, and each source
- * shard. Confined to one thread.
- */
+/** Reads and writes the copy's records in the target: the progress of each slot and of each source shard. Confined to one thread. */
 public final class TargetStore {
 
     private final Outlets outlets;
@@ -32,19 +29,18 @@ public final class TargetStore {
         this.records = outlets.records().replies();
     }
 
-    /** What is remembered of a source shard; null if nothing is. */
+    /** Null if the target has no record of the shard. */
     @Nullable
     public ShardRecord record(int lane) throws Setback, InterruptedException {
         String text = Replies.text(records.ask(Words.of("HGET", OwnKeys.RECORDS, Integer.toString(lane))));
         return text == null ? null : ShardRecord.parse(lane, text);
     }
 
-    /** All that is remembered. */
     public static CopyMemory memory(Replies records) throws Setback, InterruptedException {
         return CopyMemory.of(records.ask(Words.of("HGETALL", OwnKeys.RECORDS)));
     }
 
-    /** Remembers what is copied from where, to be done before any source shard is remembered. */
+    /** Records the selection and the source. Must precede the record of any shard. */
     public void write(Selection selection, DeploymentIdentity source) throws Setback, InterruptedException {
         records.ask(Words.of(
                 "HSET",
@@ -57,27 +53,26 @@ public final class TargetStore {
                 Integer.toString(CopyMemory.LATEST)));
     }
 
-    /** Forgets the copy. What others of its keys say is of no use any more. */
+    /** Deletes the records, which makes the copy's other keys meaningless. */
     public void forgetCopy() throws Setback, InterruptedException {
         records.ask(Words.of("DEL", OwnKeys.RECORDS, Notes.KEY));
     }
 
-    /** Forgets a source shard. */
     public void forget(int lane) throws Setback, InterruptedException {
         records.ask(Words.of("HDEL", OwnKeys.RECORDS, Integer.toString(lane)));
     }
 
-    /** Forgets all source shards, so that each is copied anew. What of them is copied stays as it is. */
+    /** Deletes the records of all shards, so that each gets a new full copy. The copied data stays. */
     public void forgetAll() throws Setback, InterruptedException {
         List<String> words = new ArrayList<>(List.of("HDEL", OwnKeys.RECORDS));
         memory(records).lanes().forEach(record -> words.add(Integer.toString(record.lane())));
         if (words.size() > 2) {
             records.ask(Words.of(
-                    words.toArray(String[]::new))); // at once: those that are left would go on without the others
+                    words.toArray(String[]::new)));
         }
     }
 
-    /** Remembers a source shard; first all over the target, see {@link Canaries}. */
+    /** Writes a shard's record, first beside the {@link Canaries}. */
     public void write(ShardRecord record) throws Setback, InterruptedException {
         if (signs != null) {
             signs.remember(record);
@@ -86,12 +81,12 @@ public final class TargetStore {
                 "HSET", OwnKeys.RECORDS, Integer.toString(record.lane()), record.toString(), CopyMemory.BEGUN, "1"));
     }
 
-    /** To be asked for what else is kept beside the records. */
+    /** The node of the records, for the other keys in their slot. */
     public Replies records() {
         return records;
     }
 
-    /** How far each slot has come that has taken something of this source shard since its last full copy. */
+    /** The offset of each slot that this source shard has written to since its last full copy. */
     public Map<Integer, Long> checkpoints(ShardRecord record) throws Setback, InterruptedException {
         Map<Integer, Long> offsets = new HashMap<>();
         int slots = outlets.isSharded() ? KeySlot.COUNT : 1;
@@ -109,7 +104,7 @@ public final class TargetStore {
         return offsets;
     }
 
-    /** From now on {@link #turn} looks whether the signs of this full copy are there. */
+    /** Makes {@link #turn} check the canaries of this full copy. */
     public Canaries watch(ShardRecord record) {
         Canaries those = new Canaries(outlets, record);
         signs = those;

@@ -3,9 +3,8 @@ package dev.lockstep.sync.internal.outlet;
 import dev.lockstep.sync.internal.server.RateLimit;
 
 /**
- * Limits how fast a target is written to: all source shards together. Thread-safe.
+ * Limits the rate at which all source shards together write to the target. Thread-safe.
  *
- * @param keys of the snapshot, later commands of the stream
- * @param bytes that are sent
+ * @param keys counts the keys of the snapshot, and later the commands of the stream
  */
 public record Throttle(RateLimit keys, RateLimit bytes) {}

@@ -11,7 +11,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
-/** The putting in place of true times of expiry for some keys, page by page. Confined to one thread. */
+/** Restores the true expiry times of a known set of keys, page by page. Confined to one thread. */
 public final class TrueTimes {
 
     private static final int PAGE = 1_000;
@@ -26,7 +26,7 @@ public final class TrueTimes {
         this.left = new ArrayDeque<>(keys);
     }
 
-    /** Takes the next page; false if that was the last. */
+    /** Handles the next page; false if it was the last. */
     public boolean page() throws Setback, InterruptedException {
         Map<Place, List<byte[]>> keys = new HashMap<>();
         for (int i = 0; i < PAGE && !left.isEmpty(); i++) {

@@ -1,8 +1,8 @@
 /**
- * The target: its primaries, who owns it, and what it remembers of a copy.
+ * The target: its primaries, its owner, and its records of a copy.
  *
- * <p>Knows nothing of the source. It has not the name {@code target} since Maven, and what people tell Git to ignore, take a folder of
- * that name for results of a build.
+ * <p>Knows nothing of the source. It is not named {@code target}, because Maven and common Git ignore rules take such a folder for
+ * build output.
  */
 @NullMarked
 package dev.lockstep.sync.internal.outlet;

@@ -8,11 +8,8 @@ import java.nio.ByteOrder;
 /** The checksum of snapshots and payloads: CRC-64 with the polynomial of Jones, reflected, as Redis computes it. */
 final class Crc64 {
 
-    /*
-     * Eight bytes are taken at once. A table of its own for each of the eight places says what a byte there contributes
-     * to the remainder that it leaves after the bytes behind it; so the eight look-ups do not wait for each other, as they
-     * would byte by byte.
-     */
+    /* Slicing-by-8: each of eight byte positions has its own table of that byte's contribution to the remainder. So the eight
+     * look-ups do not depend on each other, as they would byte by byte. */
     private static final long POLYNOMIAL = 0x95ac9329ac4bc9b5L;
 
     private static final VarHandle LONG = MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.LITTLE_ENDIAN);
@@ -36,12 +33,11 @@ final class Crc64 {
         return tables;
     }
 
-    /** The checksum of what {@code crc} stands for, 0 at the start, and one more byte. */
+    /** Extends a checksum, which is 0 at the start, by one byte. */
     static long update(long crc, int octet) {
         return crc >>> 8 ^ TABLES[(int) (crc ^ octet) & 0xff];
     }
 
-    /** The checksum of what {@code crc} stands for, 0 at the start, and these bytes behind it. */
     static long update(long crc, byte[] data, int from, int length) {
         int at = from;
         int end = from + length;
@@ -54,7 +50,7 @@ final class Crc64 {
         return crc;
     }
 
-    /** The same of what remains in a buffer, which is left as it is. */
+    /** Extends a checksum by the remaining bytes of a buffer, without changing its position. */
     static long update(long crc, ByteBuffer data) {
         if (data.hasArray()) {
             return update(crc, data.array(), data.arrayOffset() + data.position(), data.remaining());

@@ -7,8 +7,8 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The value that the {@link RdbSplitter} stands on, and the payload that RESTORE takes it as. A flyweight: valid until the
- * splitter goes on. Not thread-safe.
+ * The {@link RdbSplitter}'s current value, and its payload for RESTORE. A flyweight: valid until the splitter
+ * advances. Not thread-safe.
  */
 public final class CutValue {
 
@@ -25,7 +25,7 @@ public final class CutValue {
     private boolean open;
     private boolean rewritten;
 
-    /** @param place where the cursor is, for people */
+    /** @param place describes the cursor's position for messages */
     CutValue(SnapshotBytes snapshot, RdbWindow window, Supplier<String> place) {
         this.snapshot = snapshot;
         this.window = window;
@@ -33,7 +33,7 @@ public final class CutValue {
         this.place = place;
     }
 
-    /** Goes over a value that begins at the cursor. */
+    /** Skips the value that begins at the cursor. */
     void walk(RdbType of) throws IOException, InterruptedException {
         type = of;
         rewritten = false;
@@ -44,7 +44,7 @@ public final class CutValue {
         open = false;
     }
 
-    /** Whether the cursor is in the midst of it. */
+    /** Whether the cursor is inside the value. */
     boolean isOpen() {
         return open;
     }
@@ -67,7 +67,7 @@ public final class CutValue {
         return window.pinned() >= 0;
     }
 
-    /** Why the value cannot cross as the stamp says, as a sentence; null if it can. */
+    /** Why the target cannot take the value in the stamp's form, as a sentence; null if it can. */
     public @Nullable String refusal(RestoreStamp stamp) {
         if (stamp.as() == type || stamp.as() == RdbType.SET) {
             return stamp.refusal();
@@ -81,11 +81,7 @@ public final class CutValue {
         return held() && (stamp.as() == type || stamp.as() == RdbType.SET);
     }
 
-    /**
-     * How long its payload is.
-     *
-     * @throws Obstacle if the target needs an older form, and the value is too large to be rewritten or damaged
-     */
+    /** @throws Obstacle if the target needs an older form, and the value is too large to be rewritten or damaged */
     public long payloadLength(RestoreStamp stamp) {
         if (stamp.as() == type) {
             return RestorePayload.length(length());
@@ -96,7 +92,7 @@ public final class CutValue {
     }
 
     /**
-     * Appends its payload, if it is at hand.
+     * Appends its payload, which must be {@link #atHand}.
      *
      * @throws Obstacle if the target needs an older form, and the value is damaged
      */
@@ -141,9 +137,9 @@ public final class CutValue {
     }
 
     /**
-     * Its plain bytes, for SET, or as the code of a library, if it is a string of at most so many, and at hand; null if not.
+     * The plain bytes of a string or of a library's code; null if they exceed {@code atMost} or are not in the window.
      *
-     * @throws Obstacle if it is compressed, and does not give what it says
+     * @throws Obstacle if it does not decompress to its announced length
      */
     public @Nullable RdbString plain(int atMost) {
         if ((type != RdbType.STRING && type != RdbType.FUNCTION) || !held()) {

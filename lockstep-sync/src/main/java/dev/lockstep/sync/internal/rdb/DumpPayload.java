@@ -10,12 +10,11 @@ import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.Locale;
 
-/** A value as a server's DUMP gives it, brought into the form that another server's RESTORE takes. A pure function. */
+/** Converts one server's DUMP payload into the form that another server's RESTORE accepts. A pure function. */
 public final class DumpPayload {
-    /* A server refuses a payload whose version is beyond its own, and one without a checksum if it is older than 8.4. What
-     * counts for how the value is read is its type alone. So most payloads only need another version, and the checksum that
-     * goes with it. A type that the target does not know is written in its older form, as it is out of a snapshot: the payload
-     * becomes one, of a single key. */
+    /* A server refuses a payload with a later version than its own. Before 8.4 it also refuses one without a checksum. Only the
+     * type decides how the value is read. So most payloads need just another version and a new checksum. A type that the target
+     * lacks is rewritten in its older form, by wrapping the payload as a snapshot with one key. */
 
     private static final int FUNCTION = RdbType.FUNCTION.code;
     private static final int CHUNK = 1 << 20;
@@ -27,7 +26,7 @@ public final class DumpPayload {
     /**
      * The same value for the target; the same array if nothing has to be changed.
      *
-     * @throws Obstacle if it is damaged, or cannot cross
+     * @throws Obstacle if it is damaged, or the target cannot take its type
      */
     public static byte[] forTarget(byte[] payload, RdbFormat target) {
         RdbFormat written = RdbFormat.ofPayload(payload);
@@ -106,7 +105,7 @@ public final class DumpPayload {
             } else {
                 RestorePayload again = value.payload(stamp);
                 while (again.writeChunk(out, CHUNK)) {
-                    // on
+                    // until the payload is complete
                 }
             }
             return ByteBufUtil.getBytes(out);

@@ -3,24 +3,22 @@ package dev.lockstep.sync.internal.rdb;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Reads over what modules keep in a snapshot beside the keys, such as search indexes. No command brings it to another server.
- */
+/** Skips the data that modules keep in a snapshot beside the keys, such as search indexes. No command can copy it. */
 public final class ModuleData {
 
     private static final String INDEXES = "ft_index0";
     private static final String DICTIONARIES = "scdtype00";
     private static final String TYPE_LETTERS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
-    /** When it is to be loaded, which is always there, and the end. */
+    /** The size of empty data: the field that says when to load it, and the end marker. */
     private static final int BYTES_OF_NOTHING = 3;
-    /** Older releases of search write that they have 0 of a thing; whatever else a 0 means to another module is not known. */
+    /** The size of a single count of 0, which older releases of search write. For other modules a 0 may mean something. */
     private static final int BYTES_OF_NONE = 5;
 
     private ModuleData() {}
 
     /**
-     * Goes over the data of one module, from behind the byte that announces it.
+     * Skips the data of one module, starting after its opcode.
      *
      * @return the name of its type; null if there is nothing in it
      */
@@ -41,7 +39,7 @@ public final class ModuleData {
         return name.toString();
     }
 
-    /** That it is not copied, and what to do, for people. */
+    /** The warning that the data is not copied. */
     public static String leftOut(String type) {
         return switch (type) {
             case INDEXES ->

@@ -13,9 +13,9 @@ final class PlainSet {
     private static final int HEAD = 6;
 
     private static final int END = 255;
-    /** What compression makes of one byte at most. */
+    /** The most bytes that one compressed byte expands to. */
     private static final int MOST_PER_BYTE = 100;
-    /** No count that is known beforehand takes more. */
+    /** The most bytes that an encoded count takes. */
     private static final int COUNT_ROOM = 5;
 
     private final RdbString listpack = new RdbString();
@@ -35,7 +35,7 @@ final class PlainSet {
     }
 
     /**
-     * Rewrites a value that lies complete in a buffer.
+     * Rewrites a value that is complete in a buffer.
      *
      * @throws RdbDamage if it is not a listpack
      */

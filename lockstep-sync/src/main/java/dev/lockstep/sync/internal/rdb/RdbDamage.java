@@ -2,7 +2,7 @@ package dev.lockstep.sync.internal.rdb;
 
 import dev.lockstep.sync.internal.trouble.Obstacle;
 
-/** Bytes in a snapshot that no server writes, or that are missing: {@link RdbSplitter} says of which key. */
+/** A snapshot has bytes that no server writes, or ends too early. {@link RdbSplitter} adds the key to the message. */
 public final class RdbDamage extends RuntimeException {
 
     /** @param what what was seen, with its place */
@@ -10,7 +10,7 @@ public final class RdbDamage extends RuntimeException {
         super(what);
     }
 
-    /** For people. */
+    /** The failure for the user, with its place in the snapshot. */
     Obstacle in(String place) {
         return new Obstacle(
                 "The snapshot is cut short or damaged: " + getMessage() + ", " + place

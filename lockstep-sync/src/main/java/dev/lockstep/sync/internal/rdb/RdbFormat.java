@@ -7,14 +7,14 @@ import dev.lockstep.sync.internal.trouble.Obstacle;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The form in which a server writes snapshots and payloads, known by its number: Redis counts up from 1, Valkey went its own
- * way with 80. A server reads all older forms of its own line.
+ * The RDB version in which a server writes snapshots and payloads. Redis counts up from 1, and Valkey's own versions begin at 80. A
+ * server reads all older versions of its own line.
  */
 public record RdbFormat(int version) {
 
     /** From this number on it is Valkey's. */
     private static final int VALKEY = 80;
-    /** The newest of Redis that both know; what Redis numbers above it, Valkey takes for foreign. */
+    /** The latest version that both read. Valkey refuses later versions of Redis as foreign. */
     private static final int LAST_COMMON = 11;
 
     public static final RdbFormat REDIS_7 = new RdbFormat(10);
@@ -26,7 +26,7 @@ public record RdbFormat(int version) {
     /**
      * Reads the first bytes of a snapshot.
      *
-     * @throws Obstacle if it is no snapshot, or one of a form that is not known
+     * @throws Obstacle if it is not a snapshot, or one of a form that is not known
      */
     public static RdbFormat ofMagic(byte[] data, int from) {
         String magic = new String(data, from, MAGIC, ISO_8859_1);
@@ -36,8 +36,7 @@ public record RdbFormat(int version) {
                     + " check the source's address.");
         }
         int version = Integer.parseInt(magic.replaceAll("[A-Z]", ""));
-        // A later form may hold nothing but what is known: if it does not, the type is what stops the copy, and is
-        // named.
+        // A later version may hold only known types. If not, the copy stops at the unknown type, and names it.
         boolean sound = magic.startsWith("R") ? version >= 1 && version < VALKEY : version >= VALKEY;
         if (!sound) {
             throw new Obstacle("The snapshot is of the form " + magic
@@ -46,10 +45,7 @@ public record RdbFormat(int version) {
         return new RdbFormat(version);
     }
 
-    /**
-     * The form that a server writes, told by the end of any payload it made: the reply to {@code FUNCTION DUMP} is one even
-     * where there is no function.
-     */
+    /** A server's version, from the footer of any of its payloads. {@code FUNCTION DUMP} returns one even without functions. */
     public static RdbFormat ofPayload(byte[] payload) {
         int at = payload.length - RestorePayload.FOOTER;
         if (at < 0) {
@@ -68,17 +64,17 @@ public record RdbFormat(int version) {
         return version >= VALKEY;
     }
 
-    /** Whether a server that writes this form knows what was brought in with another. */
+    /** Whether a server that writes this version knows the types that another version introduced. */
     public boolean knows(RdbFormat since) {
         return isValkey() == since.isValkey() ? since.version <= version : isValkey() && since.version <= LAST_COMMON;
     }
 
-    /** For people: the first of {@link #servers}. */
+    /** The first of {@link #servers}. */
     String earliest() {
         return servers().replaceFirst(" (to|or) .*", "");
     }
 
-    /** For people: the servers that write it. */
+    /** The releases that write this version, for messages. */
     String servers() {
         if (isValkey()) {
             return version == VALKEY ? "Valkey 9" : "a Valkey later than 9";

@@ -8,23 +8,21 @@ import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A cursor over a snapshot that finds where each value begins and ends, and never decodes one. It waits for bytes that have
- * not arrived, and shows one item at a time: what it shows is valid until it goes on. Not thread-safe.
+ * A cursor over a snapshot that finds where each value begins and ends, and never decodes one. It waits for bytes that have not
+ * arrived, and shows one item at a time: what it shows is valid until it advances. Not thread-safe.
  *
- * <p>After an exception it is of no more use.
+ * <p>It cannot be used after an exception.
  */
 public final class RdbSplitter {
 
-    /*
-     * The file is a sequence of frames. Each begins with a byte: an operation above 240, or the type of a value, whose key
-     * and value follow. Operations that say something of the next key gather until it comes.
+    /* The file is a sequence of frames. Each begins with a byte: an opcode above 240, or the type of a value, whose key and value
+     * follow. Opcodes that describe the next key are collected until it comes.
      *
-     * A payload for RESTORE is the type byte and the value's bytes as they stand here, with a version and a checksum behind
-     * them. So it is enough to know where the value ends, and for that only its lengths are walked over. Where a length
-     * cannot be known the walk ends: nothing is guessed.
-     */
+     * A payload for RESTORE is the type byte and the value's bytes from the snapshot, followed by a version and a checksum. So it
+     * is enough to find where the value ends, which needs only its lengths. Where a length cannot be known the walk ends: nothing
+     * is guessed. */
 
-    /** What the cursor stands on. */
+    /** The kind of the current item. */
     public enum Item {
         /** A key with its value. */
         KEY,
@@ -36,7 +34,7 @@ public final class RdbSplitter {
 
     public static final int USUAL_WINDOW = 1 << 20;
 
-    /** Operations have numbers from here on; types are below. */
+    /** Valkey's opcode for slots that are being imported. */
     private static final int SLOTS_ON_THEIR_WAY = 243;
 
     private static final int FIRST_OPERATION = 240;
@@ -79,7 +77,7 @@ public final class RdbSplitter {
      * Goes to the next item; waits until all of it has arrived.
      *
      * @throws Obstacle if the snapshot ends too early, is damaged, or has something of unknown length
-     * @throws IOException if the bytes cannot be had
+     * @throws IOException if the bytes cannot be read
      */
     public Item next() throws IOException, InterruptedException {
         if (item == Item.END) {
@@ -96,7 +94,7 @@ public final class RdbSplitter {
         }
     }
 
-    /** Where the cursor is, by the keys that people know. */
+    /** Describes the cursor's position by the nearest key. */
     private String place() {
         if (value.isOpen() && value.type() == RdbType.FUNCTION) {
             return "in a function library";
@@ -237,7 +235,7 @@ public final class RdbSplitter {
         }
     }
 
-    /** What the snapshot says of itself, as far as it has been read. */
+    /** The snapshot's metadata, as far as it has been read. */
     public SnapshotFacts facts() {
         return facts;
     }
@@ -261,17 +259,16 @@ public final class RdbSplitter {
         return expireAt;
     }
 
-    /** For how long nobody had asked for the key, if the source evicts by that; -1 if it does not. */
+    /** The key's LRU idle time; -1 if the source does not evict by LRU. */
     long idleSeconds() {
         return idleSeconds;
     }
 
-    /** How often the key was asked for, as a server counts it (0 to 255), if the source evicts by that; -1 if it does not. */
+    /** The key's LFU counter, 0 to 255; -1 if the source does not evict by LFU. */
     int frequency() {
         return frequency;
     }
 
-    /** The current item's value. */
     public CutValue value() {
         return value;
     }

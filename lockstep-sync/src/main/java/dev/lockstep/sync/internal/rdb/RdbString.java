@@ -6,13 +6,13 @@ import java.nio.charset.StandardCharsets;
 import java.util.Arrays;
 
 /**
- * One string of a snapshot as plain bytes, whether it was written raw, as a number or compressed. A flyweight: what it
- * shows is valid until the {@link RdbSplitter} that handed it out goes on. Not thread-safe.
+ * One string of a snapshot as plain bytes, whether it was written raw, as a number or compressed. A flyweight: what it shows is
+ * valid until the {@link RdbSplitter} that handed it out advances. Not thread-safe.
  */
 public final class RdbString {
 
     private static final int COMPRESSED = 0xc3;
-    /** How many a number of 32 bits has at most, with its sign. */
+    /** The most characters of a 32-bit number, with its sign. */
     private static final int DIGITS = 11;
 
     private byte[] scratch = new byte[128];
@@ -20,7 +20,7 @@ public final class RdbString {
     private int from;
     private int length;
 
-    /** Where the bytes lie, not to be changed. */
+    /** The array that holds the bytes. It must not be changed. */
     public byte[] data() {
         return data;
     }
@@ -42,16 +42,15 @@ public final class RdbString {
         return KeySlot.of(data, from, length);
     }
 
-    /** As text, if that is what it is. */
     public String text() {
         return new String(data, from, length, StandardCharsets.UTF_8);
     }
 
     /**
-     * Reads a string that lies complete in a buffer, where its end was found before. Raw bytes are shown where they lie.
+     * Reads a string that is complete in a buffer. Raw bytes are not copied.
      *
      * @return false if it has more than {@code atMost} bytes; then it shows nothing
-     * @throws RdbDamage if it is compressed, and does not give what it says
+     * @throws RdbDamage if it does not decompress to its announced length
      */
     boolean read(byte[] buffer, int at, int end, int atMost) {
         int first = buffer[at] & 0xff;

@@ -29,7 +29,7 @@ public enum RdbType {
     HASH_LISTPACK_EX(25, 12, "a small hash with field TTLs of Redis 7.4"),
     STREAM_4(26, 13, "a stream of Redis 8.6"),
     STREAM_5(27, 14, "a stream of Redis 8.8"),
-    /** Not a key's value: it stands by itself, and FUNCTION RESTORE takes it as a payload of the same make. */
+    /** Not a key's value, but FUNCTION RESTORE takes it as a payload of the same layout. */
     FUNCTION(245, 10, "a function library");
 
     private static final @Nullable RdbType[] BY_CODE = new @Nullable RdbType[256];
@@ -42,7 +42,6 @@ public enum RdbType {
 
     /** The type byte. */
     final int code;
-    /** For people. */
     final String what;
 
     private final int since;

@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.rdb;
 
-/** Why a byte in a snapshot ends the walk over it: what it stands for, if that is known, and what to do. */
+/** Explains a byte in a snapshot that stops the reader: what it means, if that is known, and what to do. */
 final class RdbUnknown {
 
     private static final String UPGRADE =

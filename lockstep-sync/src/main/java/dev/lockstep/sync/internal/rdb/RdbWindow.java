@@ -4,19 +4,17 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 
 /**
- * The part of a snapshot that is at hand: a buffer of fixed size that goes forward over it, from which lengths are read and
- * in which values are skipped. Waits for bytes that have not arrived. Not thread-safe.
+ * A buffer of fixed size that slides over a snapshot, to read lengths and skip values. Waits for bytes that have not
+ * arrived. Not thread-safe.
  */
 final class RdbWindow {
 
-    /*
-     * Two rules keep a damaged snapshot from doing harm. No byte is interpreted before it is in the buffer: everything is
-     * read through need(), and a snapshot that ends too early is told where it is. And nothing is ever allocated by a
-     * length that was read: what a length promises is either skipped through this buffer, or bounded by the caller.
+    /* Two rules keep a damaged snapshot from doing harm. No byte is interpreted before it is in the buffer: everything is read
+     * through need(), and a snapshot that ends too early is reported with its position. And nothing is ever allocated by a length
+     * that was read: what a length promises is either skipped through this buffer, or bounded by the caller.
      *
-     * A pin holds back the bytes behind it while the cursor goes on, so that a small value can be copied from here once
-     * its end is known. What outgrows the buffer loses its pin, and is read from the snapshot a second time.
-     */
+     * A pin keeps the bytes from its position on while the cursor advances, so that a small value can be copied from here once its
+     * end is known. A value that outgrows the buffer loses its pin, and is read from the snapshot a second time. */
     private static final int SMALLEST = 64;
 
     private final SnapshotBytes snapshot;
@@ -46,12 +44,12 @@ final class RdbWindow {
         this.summing = summing;
     }
 
-    /** Where the cursor stands in the snapshot. */
+    /** The cursor's position in the snapshot. */
     long position() {
         return base + at;
     }
 
-    /** The buffer, to be read only, and the cursor's place in it. */
+    /** The buffer, which must not be changed. */
     byte[] data() {
         return buffer;
     }
@@ -199,7 +197,7 @@ final class RdbWindow {
         }
     }
 
-    /** Moves what is held to the front, if too little is free behind it. */
+    /** Moves the kept bytes to the front, if too little is free after them. */
     private void makeRoom(int bytes) {
         if (buffer.length - limit >= buffer.length / 2) {
             return;

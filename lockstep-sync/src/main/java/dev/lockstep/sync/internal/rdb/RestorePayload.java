@@ -6,9 +6,9 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 
 /**
- * One value as RESTORE takes it: its type byte, the bytes as they stand in the snapshot, a version and a checksum. What does
- * not fit into memory is written chunk by chunk, as it is read from the snapshot. Not thread-safe; needs nothing of the
- * {@link RdbSplitter} that found the value, which may go on meanwhile.
+ * One value as RESTORE takes it: its type byte, its bytes from the snapshot, a version and a checksum. A value that does not fit
+ * into memory is written chunk by chunk, as it is read from the snapshot. Not thread-safe; needs nothing of the {@link RdbSplitter}
+ * that found the value, which may advance meanwhile.
  */
 public final class RestorePayload {
 
@@ -45,7 +45,7 @@ public final class RestorePayload {
         return 1 + valueLength + FOOTER;
     }
 
-    /** Appends a whole payload whose value lies in memory. */
+    /** Appends a whole payload whose value is in memory. */
     static void write(ByteBuf out, RestoreStamp stamp, byte[] data, int from, int length) {
         int code = stamp.as().code;
         out.writeByte(code);
@@ -58,7 +58,6 @@ public final class RestorePayload {
         out.writeLongLE(Crc64.update(Crc64.update(crc, version & 0xff), version >>> 8));
     }
 
-    /** How long the whole payload is. */
     long length() {
         long kept = to - from;
         for (int i = 0; i < cuts.length; i += 2) {

@@ -5,21 +5,18 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * As what type, and under which version, a value is to be written so that a target takes it; or the reason why it cannot
- * cross.
+ * The type and version under which the target accepts a value, or the reason why it accepts none.
  *
  * @param as the type itself, or an older form of it
- * @param version 0 if it cannot cross
- * @param refusal null if it can; else a sentence for people
+ * @param version 0 if the value is refused
+ * @param refusal a sentence for the user; null if the target accepts the value
  */
 public record RestoreStamp(
         RdbType as, int version, @Nullable String refusal) {
 
-    /*
-     * RESTORE compares the version under a payload with its own, and then reads the value by its type byte alone. So the
-     * oldest version that has the type is the right one for every target: true of the bytes, and accepted wherever the
-     * type is known. The version of the snapshot does not matter.
-     */
+    /* RESTORE compares the version under a payload with its own, and then reads the value by its type byte alone. So the oldest
+     * version that has the type is the right one for every target: it describes the bytes correctly, and is accepted wherever the
+     * type is known. The version of the snapshot does not matter. */
 
     /** @param target the form that the target writes itself, see {@link RdbFormat#ofPayload} */
     public static RestoreStamp of(RdbType type, RdbFormat target) {
@@ -39,7 +36,7 @@ public record RestoreStamp(
                         + target.version() + ").");
     }
 
-    /** What a source of a form may have that cannot cross; empty if everything can. */
+    /** The types that the source's format may hold and the target refuses. */
     public static List<RestoreStamp> refusals(RdbFormat source, RdbFormat target) {
         return Arrays.stream(RdbType.values())
                 .filter(type -> source.knows(type.since()))

@@ -10,7 +10,7 @@ public interface SnapshotBytes {
      * Reads what is there from a position on, at least one byte; waits until one has arrived.
      *
      * @return how many were read; -1 if the snapshot ends before the position
-     * @throws IOException if the bytes cannot be had, or will never arrive
+     * @throws IOException if the bytes cannot be read, or will never arrive
      */
     int read(long position, ByteBuffer into) throws IOException, InterruptedException;
 }

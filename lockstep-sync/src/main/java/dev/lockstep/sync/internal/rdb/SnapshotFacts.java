@@ -7,13 +7,10 @@ import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/**
- * The facts that a snapshot tells of itself, as far as it has been read: its form, how many keys it holds, and notes of its
- * server.
- */
+/** A snapshot's metadata, as far as it has been read: its format, its number of keys, and the server's auxiliary fields. */
 public final class SnapshotFacts {
 
-    /** Servers write about ten notes; a damaged snapshot shall not fill the memory. */
+    /** Servers write about ten notes; a damaged snapshot must not fill the memory. */
     private static final int NOTES = 64;
 
     private final Map<String, String> notes = new LinkedHashMap<>();

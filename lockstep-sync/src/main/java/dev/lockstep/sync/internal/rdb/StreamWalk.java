@@ -13,7 +13,7 @@ final class StreamWalk {
     private static final int MOST_PARTS = 1 << 20;
 
     private final RdbWindow window;
-    /** For each part that can be cut out: its first byte, the byte behind its last, and the first form that has it. */
+    /** For each part that can be cut out: its first byte, the byte after its last, and the first form that has it. */
     private long[] parts = new long[3 * 8];
 
     private long count;
@@ -24,7 +24,7 @@ final class StreamWalk {
         this.window = window;
     }
 
-    /** Goes from the first byte of a stream to the one behind its last. */
+    /** Goes from the first byte of a stream to the one after its last. */
     void over(RdbType type) throws IOException, InterruptedException {
         count = 0;
         givenBack = 0;
@@ -73,7 +73,7 @@ final class StreamWalk {
         }
     }
 
-    /** The numbers from which a server tells the lag of a group. */
+    /** The counters from which a server computes the lag of a group. */
     private void counters(RdbType type, int many) throws IOException, InterruptedException {
         if (has(type, RdbType.STREAM_2)) {
             long from = window.position();
@@ -105,7 +105,7 @@ final class StreamWalk {
         numbers(2);
     }
 
-    /** They use all 64 bits. */
+    /** Skips numbers that may use all 64 bits. */
     private void numbers(int many) throws IOException, InterruptedException {
         for (int i = 0; i < many; i++) {
             window.number();
@@ -142,7 +142,7 @@ final class StreamWalk {
         return Arrays.copyOf(cuts, length);
     }
 
-    /** What applications would miss in this form, for people; null if nothing. */
+    /** What applications would miss in this form, as text for the user; null if nothing. */
     @Nullable
     String lossIn(RdbType older) {
         if (givenBack > 0 && !has(older, RdbType.STREAM_5)) {

@@ -21,7 +21,7 @@ final class ValueWalk {
         this.stream = new StreamWalk(window);
     }
 
-    /** Goes from the first byte of a value of this type to the one behind its last. */
+    /** Goes from the first byte of a value of this type to the one after its last. */
     void over(RdbType type) throws IOException, InterruptedException {
         switch (type) {
             case STRING, HASH_ZIPMAP, LIST_ZIPLIST, SET_INTSET, ZSET_ZIPLIST, HASH_ZIPLIST -> window.skipString();
@@ -53,7 +53,6 @@ final class ValueWalk {
         return stream;
     }
 
-    /** One part of a value of several. */
     private interface Part {
         void over() throws IOException, InterruptedException;
     }
@@ -65,7 +64,6 @@ final class ValueWalk {
         }
     }
 
-    /** A string and so many bytes. */
     private void tail(int bytes) throws IOException, InterruptedException {
         window.skipString();
         window.skip(bytes);
@@ -102,10 +100,10 @@ final class ValueWalk {
     private void memberWithText() throws IOException, InterruptedException {
         window.skipString();
         int digits = window.octet();
-        window.skip(digits >= 253 ? 0 : digits); // those three stand for themselves: no number and the infinities
+        window.skip(digits >= 253 ? 0 : digits); // 253 to 255 are NaN and the infinities, without digits
     }
 
-    /** What a module wrote: a sequence of parts that say what they are. */
+    /** Skips a module's data: a sequence of fields, each with its kind. */
     void moduleFields() throws IOException, InterruptedException {
         while (true) {
             long place = window.position();

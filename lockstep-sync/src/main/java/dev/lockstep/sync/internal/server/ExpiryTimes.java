@@ -8,8 +8,8 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Asks a server when keys expire, in the way that it knows. One before Redis 7.0 says only how much time is left, so its clock is
- * asked for too; that is exact to some milliseconds, as the times are that it sends to its replicas.
+ * How a server is asked when a key expires. Before Redis 7.0 it reports only the time left, so its clock is read too. The result is
+ * then exact to some milliseconds, like the times that such a server sends to its replicas.
  */
 public enum ExpiryTimes {
     ABSOLUTE("PEXPIRETIME"),
@@ -23,12 +23,11 @@ public enum ExpiryTimes {
         this.command = command;
     }
 
-    /** @param version as a node's topology tells it, such as {@code redis 6.2.11} */
+    /** @param version as the topology reports it, such as {@code redis 6.2.11} */
     public static ExpiryTimes of(@Nullable String version) {
         return version != null && version.matches("redis [1-6]\\..*") ? LEFT : ABSOLUTE;
     }
 
-    /** The command that asks for it. */
     public byte[] command() {
         return ascii(command);
     }
@@ -37,7 +36,7 @@ public enum ExpiryTimes {
         return Words.of(command(), key);
     }
 
-    /** What the server's clock says, as far as that is needed, to be asked right before. */
+    /** The server's clock if {@link #LEFT} needs it, else 0. Call it right before asking for expiry times. */
     public long clock(Replies node) throws Setback, InterruptedException {
         return this == LEFT ? millis(node.ask(TIME)) : 0;
     }

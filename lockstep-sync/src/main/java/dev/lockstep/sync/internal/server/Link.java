@@ -20,27 +20,27 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One connection to one data node, from its first byte to its loss. It is never revived.
+ * One connection to one data node. It never reconnects.
  *
- * <p>Any thread may send; what is sent from one thread goes out in its order. Replies, and all that {@link Fate} is told,
- * come on the connection's event loop, which nobody may block.
+ * <p>Any thread may send, and each thread's requests keep their order. Replies and calls of the {@link Listener} arrive on the
+ * connection's event loop, which must not be blocked.
  */
 public final class Link {
-    /* What is written is a number of requests whose replies go to one receiver, so that a batch costs one entry in the queue
-     * and its requests none. A command such as PSYNC ends this: from its reply on, all that arrives is one stream of bytes.
+    /* Each write is a batch of requests whose replies go to one receiver, so a batch costs one entry in the queue. A command such
+     * as PSYNC ends that: from its reply on, all input is one stream of bytes.
      *
-     * The loss is told once, after the last reply. What was sent and not answered may or may not have been executed;
-     * whoever sent it knows what that was. */
+     * The loss of the connection is reported once, after the last reply. The server may or may not have executed the unanswered
+     * requests; their sender knows which they were. */
 
     /** How long a string in a reply may be. Replies are small, except DUMP and values that a comparison reads. */
     private static final int MAX_BULK = 1 << 30;
 
-    /** What becomes of a connection. Told on its event loop. */
+    /** Receives the events of a connection, on its event loop. */
     public interface Fate {
-        /** What was written has been sent, after {@link #isWritable} was false. */
+        /** The outgoing buffer has drained, after {@link #isWritable} was false. */
         default void writable() {}
 
-        /** Nothing arrives any more, and nothing is sent. Once. */
+        /** The connection is closed. Called once. */
         void lost(String why);
     }
 
@@ -53,7 +53,7 @@ public final class Link {
     // Confined to the event loop.
     private final ReplyDecoder decoder = new ReplyDecoder(MAX_BULK);
     private final ArrayDeque<Expected> expected = new ArrayDeque<>();
-    /** The calls among the expected ones. */
+    /** The futures of {@link #call} that wait for their replies. */
     private final ArrayDeque<CompletableFuture<Reply>> pending = new ArrayDeque<>();
 
     private @Nullable Runnable ready;
@@ -61,11 +61,11 @@ public final class Link {
     private @Nullable String trouble;
     private volatile boolean lost;
 
-    /** Replies that are due, and to whom. */
+    /** Outstanding replies, and their receiver. */
     private static final class Expected {
         final Consumer<Reply> receiver;
         int missing;
-        /** Who gets all bytes when the turn comes; null: replies are due. */
+        /** Receives all further bytes once this entry is first in the queue; null if replies are expected. */
         final @Nullable Consumer<ByteBuf> raw;
 
         Expected(Consumer<Reply> receiver, int missing, @Nullable Consumer<ByteBuf> raw) {
@@ -86,7 +86,7 @@ public final class Link {
         return node;
     }
 
-    /** How the server tells when keys expire; as Redis 7.0 does if nobody has said otherwise. */
+    /** How the server reports expiry times; as Redis 7.0 does unless {@link #useExpiries} was called. */
     ExpiryTimes expiries() {
         return expiries;
     }
@@ -95,12 +95,11 @@ public final class Link {
         expiries = how;
     }
 
-    /** Whether what is written goes out about as fast as it comes; if not, {@link Fate#writable} tells when it does. */
+    /** Whether the outgoing buffer has room. If not, {@link Listener#writable} is called when it has. */
     public boolean isWritable() {
         return channel.isWritable();
     }
 
-    /** Whether it is known to be lost. */
     public boolean isLost() {
         return lost;
     }
@@ -110,7 +109,7 @@ public final class Link {
         return channel.alloc().directBuffer(bytes);
     }
 
-    /** Sends one command. The future ends on the event loop: with the reply, an error too, or with the loss. */
+    /** Sends one command. The future completes on the event loop with the reply, which may be an error, or fails with the loss. */
     public CompletableFuture<Reply> call(Words command) {
         CompletableFuture<Reply> result = new CompletableFuture<>();
         run(() -> {
@@ -139,27 +138,26 @@ public final class Link {
      * Sends requests, as they are. Their buffer is released, whatever happens.
      *
      * @param replies how many replies the server will give to them, 0 for none
-     * @param receiver who gets them, in order, on the event loop; none after the loss
+     * @param receiver gets them in order, on the event loop; none after the loss
      */
     public void send(ByteBuf requests, int replies, Consumer<Reply> receiver) {
         write(requests, replies == 0 ? null : new Expected(receiver, replies, null));
     }
 
     /**
-     * Sends a command such as PSYNC. Once all that was sent before it has been answered, all that arrives is for
-     * {@code receiver}, on the event loop; the buffer is released when it returns. Commands can still be sent, with no
-     * replies to them.
+     * Sends a command such as PSYNC. Once all earlier requests are answered, {@code receiver} gets all input, on the event loop.
+     * Each buffer is released when the receiver returns. Commands can still be sent, but get no replies.
      */
     public void stream(Words command, Consumer<ByteBuf> receiver) {
         write(encoded(command), new Expected(reply -> {}, 1, receiver));
     }
 
-    /** Closes the connection. {@link Fate#lost} is told of that too. */
+    /** Closes the connection, which also calls {@link Listener#lost}. */
     public void close() {
         channel.close();
     }
 
-    /** Runs something on the event loop; at once if this is it. Not at all when the loop has been shut down. */
+    /** Runs an action on the event loop, at once if called there. Drops it if the loop has been shut down. */
     void run(Runnable action) {
         if (loop.inEventLoop()) {
             action.run();
@@ -202,7 +200,7 @@ public final class Link {
         channel.writeAndFlush(requests);
     }
 
-    /** Runs {@code then} when the connection is there, encrypted if it shall be. To be called before it is. */
+    /** Runs {@code then} once the connection and its TLS handshake are complete. Must be called before that. */
     void whenReady(Runnable then) {
         ready = then;
     }
@@ -251,7 +249,7 @@ public final class Link {
         return true;
     }
 
-    /** Ends the connection for a reason that the other side does not know. */
+    /** Closes the connection, and keeps the reason for the listener. */
     void broken(String why) {
         if (trouble == null) {
             trouble = why;
@@ -284,7 +282,6 @@ public final class Link {
         return new Handler();
     }
 
-    /** Where Netty tells what happens to the connection. */
     private final class Handler extends ChannelInboundHandlerAdapter {
 
         @Override

@@ -33,7 +33,7 @@ import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Connects to the data nodes of one deployment: as its user, encrypted as it asks, within its time. Thread-safe. */
+/** Connects to the data nodes of one deployment, with its credentials, TLS settings and timeouts. Thread-safe. */
 public final class LinkOpener {
 
     private static final int LOW_WATER = 256 << 10;
@@ -46,7 +46,7 @@ public final class LinkOpener {
         this.deployment = deployment;
     }
 
-    /** So many threads, each of which drives its share of connections and is named so. */
+    /** Event loops on daemon threads of this name. */
     public static EventLoopGroup loops(String name, int threads) {
         return new MultiThreadIoEventLoopGroup(
                 threads, new DefaultThreadFactory(name, true), NioIoHandler.newFactory());
@@ -74,12 +74,12 @@ public final class LinkOpener {
     }
 
     /**
-     * Connects to a node, and returns when it takes commands: within {@link Deployment#connectTimeout}, or with a
-     * {@link Obstacle} that says why not.
+     * Connects to a node. The future completes within {@link Deployment#connectTimeout} when the node accepts commands, or fails
+     * with an {@link Obstacle}.
      *
-     * @param loops who drives the connection: of {@link #loops}, or one of them; closed by its owner
+     * @param loops from {@link #loops}, or one of them; the caller closes them
      * @param name what {@code CLIENT LIST} shall show
-     * @param fate told of the loss of the connection, once, if it is made
+     * @param listener learns of the loss only if the connection was made
      */
     public CompletableFuture<Link> open(EventLoopGroup loops, NodeAddress node, String name, Link.Fate fate) {
         long millis = deployment.connectTimeout().toMillis();
@@ -116,11 +116,7 @@ public final class LinkOpener {
         return attempt.result;
     }
 
-    /**
-     * Waits for a connection.
-     *
-     * @throws Setback if it is not made in time, and why
-     */
+    /** @throws Setback if the connection fails, or is not made in time */
     public static Link await(CompletableFuture<Link> link, NodeAddress node, Duration patience)
             throws Setback, InterruptedException {
         try {
@@ -132,7 +128,7 @@ public final class LinkOpener {
         }
     }
 
-    /** Says who it is, once the deployment's provider has told that, on whatever thread. */
+    /** Logs in once the deployment's provider has supplied the credentials, which it may do on any thread. */
     private void greet(Link link, String name, Attempt attempt) {
         var unused = deployment.resolveCredentials().whenComplete((told, failure) -> {
             if (failure != null) {
@@ -153,7 +149,7 @@ public final class LinkOpener {
             });
         }
         Consumer<Reply> named = reply -> {
-            // A user without the right to name its connections may still use them; one who has to log in may not.
+            // A user without the right to name its connections may still use them; NOAUTH means that it may not.
             if (reply instanceof Reply.Failure failure && failure.is("NOAUTH")) {
                 attempt.refused(link, "it asks for a password, and none is given: " + failure.text());
             } else {
@@ -163,7 +159,7 @@ public final class LinkOpener {
         link.ask(Words.of("CLIENT", "SETNAME", name), named);
     }
 
-    /** One attempt to connect: until it has succeeded, what happens to the connection is its end. On one event loop. */
+    /** One attempt to connect. A loss of the connection fails the attempt until it has succeeded. Confined to one event loop. */
     private static final class Attempt implements Link.Fate {
         final CompletableFuture<Link> result = new CompletableFuture<>();
         private final NodeAddress node;

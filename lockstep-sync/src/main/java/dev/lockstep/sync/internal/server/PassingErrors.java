@@ -2,12 +2,10 @@ package dev.lockstep.sync.internal.server;
 
 import java.util.Set;
 
-/**
- * Tells error replies after which a command may be tried again from those that stop a copy: a pure function of their text.
- */
+/** Separates the error replies that allow a retry from those that stop a copy: a pure function of their text. */
 public final class PassingErrors {
-    /* Passing: the command was not executed, and the same may succeed later, at the same node or another one. Everything else
-     * is the same whenever it is tried, and nothing may be left out: the copy stops there. */
+    /* After a passing error the command was not executed, and may succeed later, at the same node or another one. Any other error
+     * recurs on each retry. No command may be skipped, so the copy stops there. */
 
     private static final Set<String> PASSING = Set.of(
             "MOVED",
@@ -22,12 +20,11 @@ public final class PassingErrors {
             "OOM",
             "MISCONF");
 
-    /** What is said before the reason, if that came up only when the transaction was to be executed. */
+    /** The prefix of an error that arose only at EXEC. */
     private static final String ABORTED = "EXECABORT Transaction discarded because of: ";
 
     private PassingErrors() {}
 
-    /** Whether it may be tried again. */
     public static boolean isPassing(Reply.Failure failure) {
         String text = failure.text().startsWith(ABORTED) ? failure.text().substring(ABORTED.length()) : failure.text();
         int space = text.indexOf(' ');

@@ -19,10 +19,10 @@ import java.util.Set;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** A connection to one server on which it is only asked. Confined to one thread. */
+/** A connection to one server for questions only. Confined to one thread. */
 public final class Probe implements AutoCloseable {
 
-    /** What a transaction does not queue but does: it is tried in a rehearsal only. */
+    /** Commands that a transaction executes instead of queuing, so only {@code ACL DRYRUN} can try them. */
     private static final Set<String> NOT_QUEUED = Set.of("multi", "exec", "psync", "replconf");
 
     private final Link link;
@@ -50,7 +50,7 @@ public final class Probe implements AutoCloseable {
         return link.node();
     }
 
-    /** Commands whose replies are waited for later. */
+    /** For commands whose replies the caller awaits later. */
     public Replies replies() {
         return replies;
     }
@@ -64,7 +64,7 @@ public final class Probe implements AutoCloseable {
         return ask(Words.of(words));
     }
 
-    /** What it tells of itself that costs it nothing: INFO, and some settings if its user may see them. */
+    /** The facts that cost the server nothing: INFO, and these settings if the user may read them. */
     public ServerFacts briefly(String... settings) throws Setback, InterruptedException {
         Map<String, String> config = new HashMap<>();
         for (String setting : settings) {
@@ -77,9 +77,9 @@ public final class Probe implements AutoCloseable {
     }
 
     /**
-     * All that is asked before a copy.
+     * All facts for a preflight.
      *
-     * @param needed what a copy calls here
+     * @param needed the commands that a copy sends to this server
      * @param clock milliseconds since 1970
      */
     public ServerFacts thoroughly(List<Words> needed, LongSupplier clock, String... settings)
@@ -110,8 +110,8 @@ public final class Probe implements AutoCloseable {
     }
 
     /**
-     * By a rehearsal where the server has that; else by commands in a transaction that is given up. That ends with the connection if its
-     * user may not call DISCARD, so nothing else is to be asked after it.
+     * Uses {@code ACL DRYRUN} where the server has it, else queues the commands in a transaction and discards that. If the user may
+     * not call DISCARD, the transaction lasts until the connection closes, so this must be the last question.
      */
     private ServerFacts.Rights rights(List<Words> needed) throws Setback, InterruptedException {
         String user = Replies.text(ask("ACL", "WHOAMI"));
@@ -144,7 +144,7 @@ public final class Probe implements AutoCloseable {
         }
         if (!rehearses) {
             ask("DISCARD");
-            unknown.removeAll(List.of("multi", "exec")); // the former was carried out, and goes with the latter
+            unknown.removeAll(List.of("multi", "exec")); // MULTI was executed, and EXEC goes with it
         }
         return new ServerFacts.Rights(
                 user,
@@ -176,7 +176,7 @@ public final class Probe implements AutoCloseable {
         return ask(Words.of(words));
     }
 
-    /** What the node keeps of a copy; nothing if it may not be read. */
+    /** The reply as text; null if there is none, or the server refuses. */
     public @Nullable String text(String... words) throws Setback, InterruptedException {
         return Replies.text(ask(words));
     }

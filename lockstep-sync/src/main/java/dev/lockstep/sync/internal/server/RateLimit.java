@@ -2,12 +2,12 @@ package dev.lockstep.sync.internal.server;
 
 import java.util.function.LongSupplier;
 
-/** Limits how many of something may be had per second: whoever wants more waits. Thread-safe. */
+/** Limits a rate per second, by making the caller wait. Thread-safe. */
 public final class RateLimit {
 
     private static final long SECOND = 1_000_000_000;
     private static final long MILLI = 1_000_000;
-    /** Nobody is put to sleep for less: he would sleep too long. What is not waited for now is waited for later. */
+    /** A shorter sleep would overshoot, so the wait is postponed to a later call. */
     private static final long SHORTEST = 5 * MILLI;
 
     private final long perSecond;
@@ -24,7 +24,7 @@ public final class RateLimit {
         this.clock = clock;
     }
 
-    /** Takes so many; returns when it is about their turn. */
+    /** Takes so many permits, and returns at about their turn. */
     public void take(long many) throws InterruptedException {
         long wait = reserve(many);
         if (wait >= SHORTEST) {
@@ -32,7 +32,7 @@ public final class RateLimit {
         }
     }
 
-    /** Takes so many, and says in how many nanoseconds it is their turn. */
+    /** Takes so many permits, and returns the nanoseconds until their turn. */
     public synchronized long reserve(long many) {
         if (perSecond == 0) {
             return 0;

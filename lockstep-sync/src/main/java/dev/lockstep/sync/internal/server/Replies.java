@@ -18,7 +18,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
-/** Single questions to one node, whose answers are waited for. Confined to one thread. */
+/** Sends single commands to one node, and waits for the replies. Confined to one thread. */
 public final class Replies {
 
     private static final Words MULTI = Words.of("MULTI");
@@ -50,7 +50,7 @@ public final class Replies {
         return await(send(command), command);
     }
 
-    /** Sends commands that are carried out at one moment, and waits for their replies. */
+    /** Sends commands in one transaction, and waits for their replies. */
     public List<Reply> together(Words... commands) throws Setback, InterruptedException {
         List<CompletableFuture<Reply>> queued = new ArrayList<>();
         queued.add(send(MULTI));
@@ -86,7 +86,7 @@ public final class Replies {
         return told;
     }
 
-    /** As {@link #await}, but a refusal is an answer too. */
+    /** As {@link #await}, but returns an error reply instead of throwing. */
     public Reply awaitOrError(CompletableFuture<Reply> reply, Words command) throws Setback, InterruptedException {
         try {
             return reply.get(patience.toNanos(), TimeUnit.NANOSECONDS);
@@ -98,7 +98,6 @@ public final class Replies {
         }
     }
 
-    /** Which node. */
     @Override
     public String toString() {
         return link.node().toString();
@@ -108,12 +107,12 @@ public final class Replies {
         return failure.is("NOPERM") ? "; grant its user the permission to call " + command.name() : "";
     }
 
-    /** The bytes of a bulk; null for nothing. */
+    /** The bytes of a bulk string; null for any other reply. */
     public static byte @Nullable [] bytes(Reply reply) {
         return reply instanceof Reply.Bulk bulk ? bulk.bytes() : null;
     }
 
-    /** A text; null for nothing. */
+    /** The text of a status or a bulk string; null for any other reply. */
     public static @Nullable String text(Reply reply) {
         byte[] bytes = bytes(reply);
         return reply instanceof Reply.Status status
@@ -135,13 +134,13 @@ public final class Replies {
         return reply instanceof Reply.Many many ? many.elements() : List.of();
     }
 
-    /** Where a primary stands, by its {@code INFO replication}; null if that does not say that it is one. */
+    /** The position in a reply to {@code INFO replication}; null unless the server is a primary. */
     public static @Nullable Position ofPrimary(Reply info) {
         ReplicationInfo told = replication(info);
         return told != null && told.role() == Role.PRIMARY ? told.position() : null;
     }
 
-    /** What a server answered to {@code INFO replication}; null if that is not what it says. */
+    /** The parsed reply to {@code INFO replication}; null if it cannot be parsed. */
     public static @Nullable ReplicationInfo replication(Reply info) {
         try {
             return ReplicationInfo.parse(String.valueOf(text(info)));

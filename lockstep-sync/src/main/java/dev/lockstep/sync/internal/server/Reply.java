@@ -5,7 +5,7 @@ import java.util.List;
 /** The reply of a server to one command. Immutable as long as nobody changes the bytes of a {@link Bulk}. */
 public sealed interface Reply {
 
-    /** The answers of which there are so many that they are made only once. */
+    /** The most frequent replies are shared constants. */
     Status OK = new Status("OK");
 
     Status QUEUED = new Status("QUEUED");
@@ -14,10 +14,10 @@ public sealed interface Reply {
     /** A word such as {@code OK}. */
     record Status(String text) implements Reply {}
 
-    /** A refusal, in the server's own words, the first of which names its kind. */
+    /** An error reply, whose first word is its code. */
     record Failure(String text) implements Reply {
 
-        /** Whether it is of this kind, such as {@code MOVED}. */
+        /** Whether it has this code, such as {@code MOVED}. */
         public boolean is(String kind) {
             return text.startsWith(kind) && (text.length() == kind.length() || text.charAt(kind.length()) == ' ');
         }
@@ -38,7 +38,7 @@ public sealed interface Reply {
         }
     }
 
-    /** Bytes. The array belongs to whoever gets the reply. */
+    /** A bulk string. The receiver of the reply owns the array. */
     @SuppressWarnings("ArrayRecordComponent") // nobody compares replies
     record Bulk(byte[] bytes) implements Reply {
         /** A server's data may be secret. */
@@ -48,7 +48,7 @@ public sealed interface Reply {
         }
     }
 
-    /** What stands for nothing: a missing value, or a transaction that was not carried out. */
+    /** A null reply: a missing value, or an aborted transaction. */
     record Nil() implements Reply {}
 
     /** Several replies, such as those of a transaction. */

@@ -10,11 +10,10 @@ import java.util.List;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
-/** Makes replies of the bytes that a server sends, however they are cut. Confined to one thread. */
+/** Decodes replies from a server's bytes, however they are split. Confined to one thread. */
 final class ReplyDecoder {
-    /* It keeps its place, never the bytes: what has been looked at is not looked at again when more arrives. A length that
-     * the other side announces is believed only as far as its bytes have come: the room for a long string doubles as it
-     * fills, and the elements of an array are gathered one by one. */
+    /* The decoder keeps its state between calls, and never reads a byte twice. It does not allocate by an announced length: the
+     * buffer of a long string doubles as it fills, and an array grows element by element. */
 
     /** A server that does not know a command repeats its words, values among them. */
     private static final Pattern WORDS_OF_A_COMMAND = Pattern.compile(",? with args beginning with:.*", Pattern.DOTALL);
@@ -51,9 +50,9 @@ final class ReplyDecoder {
     }
 
     /**
-     * The next reply, or null when it has not arrived as a whole. Takes the bytes that it has understood.
+     * The next reply; null until all of it has arrived. Consumes the bytes that it has decoded.
      *
-     * @throws Obstacle if this is no reply; nothing that follows can be understood then
+     * @throws Obstacle if the bytes are not a reply; the decoder is then of no further use
      */
     @Nullable
     Reply next(ByteBuf in) {
@@ -69,7 +68,7 @@ final class ReplyDecoder {
         return null;
     }
 
-    /** Puts a reply into the array that it belongs to; returns what is complete by that. */
+    /** Adds a reply to the open array. Returns the outermost reply if that is now complete, else null. */
     private @Nullable Reply place(Reply reply) {
         Reply complete = reply;
         while (!open.isEmpty()) {

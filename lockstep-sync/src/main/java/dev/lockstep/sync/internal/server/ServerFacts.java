@@ -11,11 +11,11 @@ import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The facts that one server tells of itself when it is asked, without being changed. Immutable.
+ * The facts that one server reports about itself. Immutable.
  *
- * @param config what was asked of its settings; lacks what it does not tell
- * @param indexes the names of its search indexes; null if its user may not be told
- * @param format in which it writes values; null if it does not tell
+ * @param config the settings that were asked for, without those that the server does not report
+ * @param indexes the names of its search indexes; null if its user may not list them
+ * @param format in which it writes values; null if unknown
  * @param libraries how many libraries of functions it has
  * @param aheadMillis by how much its clock is ahead of this machine's, give or take the time that the question took
  * @param rights what its user may do
@@ -35,13 +35,13 @@ public record ServerFacts(
     private static final Pattern MODULE = Pattern.compile("(?m)^module:name=([^,\\r\\n]+)");
 
     /**
-     * What a user may do of what a copy needs.
+     * Which of the commands that a copy needs a user may call.
      *
-     * @param user null if the server does not tell
+     * @param user null if unknown
      * @param keysLacking whether there are keys that it may not use
      * @param lacking the commands that it may not call
      * @param absent those that the server does not have
-     * @param unknown those of which that could not be found out without calling them
+     * @param unknown those that could not be checked without calling them
      */
     public record Rights(
             @Nullable String user,
@@ -52,7 +52,7 @@ public record ServerFacts(
         static final Rights NOT_ASKED = new Rights(null, false, List.of(), List.of(), List.of());
     }
 
-    /** What a reply to {@code INFO} tells; nothing if it is an error. */
+    /** The facts in a reply to {@code INFO}; none if it is an error. */
     public static ServerFacts of(NodeAddress address, Reply reply, Map<String, String> config) {
         return new ServerFacts(address, Replies.info(reply), config, null, null, 0, 0, Rights.NOT_ASKED);
     }

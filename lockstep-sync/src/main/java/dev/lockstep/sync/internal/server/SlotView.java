@@ -6,13 +6,13 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The slots as one primary of a Redis Cluster sees them. Not to be changed.
+ * The slots as one primary of a Redis Cluster sees them. Must not be changed.
  *
- * @param id its own
- * @param owned what it serves
- * @param leaving slots of its own that are on their way, and to whom
- * @param arriving slots that are on their way to it, and from whom
- * @param others what other primaries own, as far as it has heard, by their ids
+ * @param id the primary's node id; empty if the node is a replica
+ * @param owned the slots that it serves
+ * @param leaving its migrating slots, each with the id of the destination
+ * @param arriving its importing slots, each with the id of the origin
+ * @param others the slots of the other nodes by their ids, as far as this one knows
  */
 public record SlotView(
         String id,
@@ -69,34 +69,33 @@ public record SlotView(
         its.set(first, (dash < 0 ? first : Integer.parseInt(word.substring(dash + 1))) + 1);
     }
 
-    /** Whether it is a primary. */
     public boolean isPrimary() {
         return !id.isEmpty();
     }
 
-    /** What it serves, and what comes to it. */
+    /** The slots that it owns or imports. */
     public BitSet taken() {
         BitSet taken = (BitSet) owned.clone();
         arriving.keySet().forEach(taken::set);
         return taken;
     }
 
-    /** Whether no slot is on its way from it or to it. */
+    /** Whether no slot is migrating or importing. */
     public boolean isAtRest() {
         return leaving.isEmpty() && arriving.isEmpty();
     }
 
-    /** Whether it serves a slot, or takes what is left of it. */
+    /** Whether it owns or imports a slot. */
     public boolean takes(int slot) {
         return owned.get(slot) || arriving.containsKey(slot);
     }
 
-    /** Whether it has given a slot to somebody, or is about to. */
+    /** Whether it has given a slot to that node, or is migrating it there. */
     public boolean gives(int slot, String to) {
         return to.equals(leaving.get(slot)) || hasGiven(slot, to);
     }
 
-    /** Whether it has given a slot to somebody, and will not write there any more. */
+    /** Whether it has given a slot to that node, and will not write to it again. */
     public boolean hasGiven(int slot, String to) {
         BitSet its = others.get(to);
         return !owned.get(slot) && !leaving.containsKey(slot) && its != null && its.get(slot);

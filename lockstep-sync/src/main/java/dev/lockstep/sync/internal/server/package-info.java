@@ -1,7 +1,7 @@
 /**
  * One connection to one server: questions, answers, time limits.
  *
- * <p>Does not know whether it is of the source or of the target.
+ * <p>Does not know whether the server belongs to the source or to the target.
  */
 @NullMarked
 package dev.lockstep.sync.internal.server;

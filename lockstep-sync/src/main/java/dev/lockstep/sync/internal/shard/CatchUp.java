@@ -21,33 +21,33 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Decides whether the copy of one source shard is in step, and does what is due before it is again. Confined to one thread.
+ * Decides whether the copy of one source shard is in step, and does the work that brings it back in step. Confined to one thread.
  *
  * <pre>
- * CATCH_UP → BEHIND   all that had arrived has been applied, and true times of expiry are put in place
+ * CATCH_UP → BEHIND   all that had arrived has been applied, and the true expiry times are being restored
  * BEHIND   → LIVE     that is done, and no key is in doubt
  * LIVE     → BEHIND   it is behind, or may be, and there is something to be applied
  * </pre>
  */
 final class CatchUp implements StreamCopy.Ahead {
-    /* A start cannot know how long nothing has been applied, nor what has expired meanwhile; so it is behind until it has seen
-     * that nothing is missing. What has arrived does not tell, since more may be on its way: the source's primary is asked
-     * where it stands, and that place has to be reached. */
+    /* After a start it is unknown how long nothing was applied, and which keys expired meanwhile. So the copy counts as behind
+     * until it has seen that nothing is missing. The received bytes do not prove that, since more may be in transit. So the
+     * source's primary is asked for its offset, and the copy must reach it. */
 
     private static final Logger LOG = LoggerFactory.getLogger(CatchUp.class);
     private static final long AGAIN = TimeUnit.MILLISECONDS.toNanos(500);
 
-    /** What is done page by page, since what is renewed meanwhile must not wait for the end of it. */
+    /** Work that is done page by page, so that renewals in the stream need not wait for its end. */
     private interface Pages {
         /** False if that was the last one. */
         boolean page() throws Setback, InterruptedException;
     }
 
-    /** In which phase the target remembers the source shard to be. */
+    /** The phase in the target's record of the source shard. */
     interface Memory {
         ShardRecord.Phase phase();
 
-        /** Once what was written before is on the replicas; it is too, then. */
+        /** Records a phase once the replicas have all earlier writes, and waits until they have the record too. */
         void become(ShardRecord.Phase phase) throws Setback, InterruptedException;
     }
 
@@ -57,14 +57,14 @@ final class CatchUp implements StreamCopy.Ahead {
     private final ShardWay way;
     private final Generation generation;
     private final CopyContext context;
-    /** Where the source stood when it was last asked, by which time it was behind. */
+    /** The source's offset when it was last asked, which was after the copy fell behind. */
     private long goal = Long.MAX_VALUE;
 
     private long askedAt;
     private @Nullable LateKeys late;
     private @Nullable Pages pages;
     private boolean timesTrue;
-    /** Whether keys may have grace of which this does not know. */
+    /** Whether keys that {@code late} does not list may have grace. */
     private boolean othersHaveGrace;
 
     CatchUp(Memory memory, Planner planner, Doubts doubts, ShardWay way, Generation generation) {
@@ -103,10 +103,8 @@ final class CatchUp implements StreamCopy.Ahead {
     }
 
     /**
-     * Goes on.
-     *
      * @param inStep whether what arrives is applied at once
-     * @param behind whether much of it has not
+     * @param behind whether the copy lags, or no stream arrives
      */
     void turn(StreamCopy copy, boolean inStep, boolean behind) throws Setback, InterruptedException {
         if (behind && (pages != null || timesTrue || isLive())) {
@@ -127,7 +125,7 @@ final class CatchUp implements StreamCopy.Ahead {
         }
     }
 
-    /** Keys have come whose times have grace: true ones are put in place again. */
+    /** Restores the true expiry times once more, because keys with grace have come from another shard. */
     void again() {
         othersHaveGrace = true;
         timesTrue = false;
@@ -162,7 +160,7 @@ final class CatchUp implements StreamCopy.Ahead {
         return new TrueTimes(way.outlets(), graced)::page;
     }
 
-    /** Whether there is nothing to be done but to wait for what arrives. */
+    /** Whether the only work is to wait for the stream. */
     boolean isPatient() {
         return pages == null;
     }
@@ -171,12 +169,12 @@ final class CatchUp implements StreamCopy.Ahead {
         return late == null && memory.phase() == ShardRecord.Phase.LIVE;
     }
 
-    /** Whether single keys may be copied again: as they are at the source, with their true times. */
+    /** Whether single keys may be repaired, which writes their true expiry times. */
     boolean mayMend() {
         return timesTrue || isLive();
     }
 
-    /** No key is in doubt just now. */
+    /** Called when no key is in doubt. */
     void mended() throws Setback, InterruptedException {
         if (timesTrue && !isLive()) {
             if (memory.phase() != ShardRecord.Phase.LIVE) {

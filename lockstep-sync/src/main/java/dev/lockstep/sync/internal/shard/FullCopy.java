@@ -24,10 +24,7 @@ import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/**
- * The whole data of one source shard on its way to the target: the snapshot is carried over, and what the target has beyond it is
- * removed. Confined to one thread.
- */
+/** Copies the snapshot of one source shard, and removes the target's keys that the snapshot lacks. Confined to one thread. */
 final class FullCopy {
 
     private static final long MARK_EVERY = TimeUnit.SECONDS.toNanos(2);
@@ -73,10 +70,7 @@ final class FullCopy {
         way.replicated().await(context::now);
     }
 
-    /**
-     * A source without a key is more often the wrong one, or one that has lost its data, than one that has nothing: it does not
-     * take away what the target has, unless that was wanted.
-     */
+    /** An empty source is usually the wrong one, or has lost its data. So it empties the target only if the user asked for that. */
     private void checkSourceHasKeys() throws IOException, Setback, InterruptedException {
         SnapshotFile snapshot = generation.snapshot();
         if (context.replacesByNothing() || snapshot == null) {
@@ -86,7 +80,7 @@ final class FullCopy {
         try {
             own = new SnapshotKeys(snapshot).ownOnly();
         } catch (IOException e) {
-            way.source().check(generation); // it may have been given up because the source was lost
+            way.source().check(generation); // a lost source may have caused the generation to be discarded
             throw e;
         }
         if (own < 0 || !way.sweep().findsSome()) {
@@ -103,7 +97,7 @@ final class FullCopy {
     }
 
     /**
-     * Goes on from the mark that is remembered.
+     * Resumes from the recorded mark.
      *
      * @param taken the slots whose keys count; null if the source has no slots
      */
@@ -116,7 +110,7 @@ final class FullCopy {
         }
         SnapshotCopy copy = new SnapshotCopy(
                 snapshot, way.outlets(), context.targetFormat(), context.databases(), context.selection());
-        // Where nothing is yet, there will be nothing to be removed.
+        // An empty target will have no keys to remove.
         Seen seen = new Seen(copy, snapshot, memory, taken, way.sweep().findsNothing() ? null : context.noKeys());
         carry(copy, snapshot, record.copiedTo(), seen);
         copy.facts().leftOut().forEach(type -> context.leftOut().accept(ModuleData.leftOut(type)));
@@ -148,7 +142,7 @@ final class FullCopy {
         }
     }
 
-    /** What has been seen of the snapshot. */
+    /** Collects the keys and libraries of the snapshot. */
     private final class Seen implements SnapshotCopy.Watch {
         private final SnapshotCopy copy;
         private final SnapshotFile snapshot;
@@ -173,7 +167,7 @@ final class FullCopy {
 
         @Override
         public boolean present(int database, ByteBuffer key) {
-            // What is left of a slot that the shard does not own is none of its data.
+            // Leftover keys of a slot that the shard does not own are not its data.
             boolean isTaken = taken == null || taken.get(KeySlot.of(key));
             if (isTaken && present != null) {
                 present.add(database, key);

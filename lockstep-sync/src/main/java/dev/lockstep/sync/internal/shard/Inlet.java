@@ -16,9 +16,7 @@ import java.util.Objects;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/**
- * The arrival of one source shard: its spool, and who fills it. Its generations are for one {@link ShardCopy}; thread-safe.
- */
+/** The data that arrives from one source shard: its spool, and the source that fills it. Serves one {@link ShardCopy}. Thread-safe. */
 public final class Inlet implements SourceListener, AutoCloseable {
 
     private final Spool spool;
@@ -26,7 +24,7 @@ public final class Inlet implements SourceListener, AutoCloseable {
     private final Duration patience;
     private boolean started;
     private volatile @Nullable Generation used;
-    /** What the source was asked to continue last, and did not. */
+    /** The generation that the source last refused to continue. */
     private volatile @Nullable Generation refused;
 
     private volatile String trouble = "";
@@ -37,7 +35,7 @@ public final class Inlet implements SourceListener, AutoCloseable {
     private volatile @Nullable String stopped;
 
     /**
-     * @param source makes the source, which is told to listen to this
+     * @param source makes the source, with this object as its listener
      * @param patience how long a source is waited for
      */
     public Inlet(Spool spool, Function<SourceListener, PsyncSource> source, Duration patience) {
@@ -46,13 +44,13 @@ public final class Inlet implements SourceListener, AutoCloseable {
         this.source = source.apply(this);
     }
 
-    /** What the copy goes on with, and how. */
+    /** The generation from which the copy resumes, and how. */
     record Resumed(ResumeDecision how, Generation generation) {}
 
     /**
-     * Goes on from where the target stands: see {@link ResumeDecision}.
+     * Resumes from the target's record: see {@link ResumeDecision}.
      *
-     * @param record what the target remembers; null if nothing
+     * @param record null if the target has none
      * @param applied how far any slot of the target has come in the stream since that record's full copy began; -1 if none has
      */
     Resumed resume(@Nullable ShardRecord record, long applied) throws IOException, Setback, InterruptedException {
@@ -101,7 +99,7 @@ public final class Inlet implements SourceListener, AutoCloseable {
                 wasRefused);
     }
 
-    /** What came before it is not needed any more. */
+    /** Switches to this generation, and discards the one that was used before. */
     void use(Generation generation) {
         Generation before = used;
         used = generation;
@@ -110,7 +108,7 @@ public final class Inlet implements SourceListener, AutoCloseable {
         }
     }
 
-    /** What has arrived cannot be used: it is asked for anew. */
+    /** Discards an unusable generation, so that the source is asked again. */
     void abandon(Generation generation, String why) {
         spool.abandon(generation, why);
     }
@@ -161,7 +159,7 @@ public final class Inlet implements SourceListener, AutoCloseable {
         return now == null ? "" : now.history();
     }
 
-    /** Why nothing arrives, for people; empty if that is not known. */
+    /** Why nothing arrives, as text for the user; empty if that is not known. */
     public String trouble() {
         return trouble.isEmpty() ? snapshotTrouble : trouble;
     }

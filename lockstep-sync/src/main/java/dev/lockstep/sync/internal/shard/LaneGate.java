@@ -12,10 +12,10 @@ import java.util.BitSet;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** The gate of one lane, and what the lane does while units wait there. Confined to one thread. */
+/** Connects one lane to the {@link Custody} of slots, and does the lane's work while units wait at its gate. Confined to one thread. */
 final class LaneGate implements SlotTakeover.Keeping {
 
-    /** Whether the lane may go on. */
+    /** Throws if the lane must stop. */
     @FunctionalInterface
     interface Check {
         /** @param generation from which it copies; null if it has not begun */
@@ -74,7 +74,7 @@ final class LaneGate implements SlotTakeover.Keeping {
         publish();
     }
 
-    /** Tells other lanes how far this one has come. */
+    /** Publishes this lane's progress to the other lanes. */
     void publish() {
         if (copy != null) {
             custody.applied(lane, copy.frontier(), memory == null || !memory.isLive());

@@ -18,8 +18,8 @@ import org.jspecify.annotations.Nullable;
 
 /** Keeps a standby from being emptied by a source shard that has come back without its data. Confined to one thread. */
 final class LossGuard {
-    /* Applications write again at once, so such a source is hardly ever empty. What tells is how many of the target's keys its
-     * snapshot has. Within one history the source has deleted them itself, and the target follows as it would in the stream. */
+    /* Applications write again at once, so such a source is hardly ever empty. The test is how many of the target's keys its
+     * snapshot has. Within one history the source has deleted the others itself, and the target follows as it would in the stream. */
 
     private static final Set<ShardRecord.Phase> AFTER_LIVE = Set.of(ShardRecord.Phase.LIVE, ShardRecord.Phase.BEHIND);
 
@@ -49,7 +49,7 @@ final class LossGuard {
     }
 
     /**
-     * Looks at a snapshot before anything of it is applied.
+     * Checks a snapshot before any of it is applied.
      *
      * @param remembered null if the target has no record of the shard
      * @return whether the user has accepted a loss, however large
@@ -108,7 +108,7 @@ final class LossGuard {
             try {
                 new SnapshotKeys(snapshot).forEach(present::add);
             } catch (IOException e) {
-                way.source().check(generation); // it may have been given up because the source was lost
+                way.source().check(generation); // a lost source may have caused the generation to be discarded
                 throw e;
             } catch (Obstacle e) {
                 throw way.giveUp(generation, e);

@@ -3,10 +3,9 @@ package dev.lockstep.sync.internal.shard;
 import java.time.Duration;
 import java.util.function.LongSupplier;
 
-/** Measures whether what arrives of a stream is applied about at once, however much that is. Confined to one thread. */
+/** Measures whether a stream is applied almost as soon as it arrives, at any volume. Confined to one thread. */
 final class Promptness {
-    /* A busy source never pauses. So now and then the end of what has arrived is marked, and it is
-     * looked at how long it takes until as much is applied. */
+    /* A busy source never pauses. So this marks the end of the received stream, and measures the time until that offset is applied. */
 
     private static final Duration USUAL = Duration.ofMillis(100);
 
@@ -16,10 +15,7 @@ final class Promptness {
     private long markedAt;
     private boolean prompt;
 
-    /**
-     * @param end of what has arrived
-     * @param clock monotonic nanoseconds
-     */
+    /** @param clock monotonic nanoseconds */
     Promptness(long end, LongSupplier clock) {
         this(end, clock, USUAL);
     }
@@ -32,7 +28,6 @@ final class Promptness {
         this.markedAt = clock.getAsLong();
     }
 
-    /** Looks how far it is. */
     boolean isPrompt(long applied, long end) {
         long now = clock.getAsLong();
         if (applied >= mark) {

@@ -4,15 +4,14 @@ import dev.lockstep.sync.internal.outlet.ShardRecord;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Decides how the copy of a source shard goes on from what the target remembers: a pure function. The first rule that fits
- * counts.
+ * Decides how the copy of a source shard resumes from the target's record: a pure function. The first rule that fits counts.
  *
  * <ol>
  *   <li>The target follows the stream, and the spool has it from there on: follow it.
  *   <li>The target follows the stream, and the source has not refused to continue from there: ask it to.
- *   <li>The target has taken a part of the snapshot that is in the spool, and nothing of the stream behind it: take the rest.
- *   <li>The spool has a snapshot: begin anew with it.
- *   <li>Ask the source for a snapshot, and begin anew with it.
+ *   <li>The target has taken a part of the snapshot that is in the spool, and nothing of the stream after it: take the rest.
+ *   <li>The spool has a snapshot: start over with it.
+ *   <li>Ask the source for a snapshot, and start over with it.
  * </ol>
  */
 enum ResumeDecision {
@@ -22,7 +21,7 @@ enum ResumeDecision {
     BEGIN_ANEW,
     ASK_FOR_SNAPSHOT;
 
-    /** Whether the target is given everything once more. */
+    /** Whether a new full copy begins. */
     boolean beginsAnew() {
         return this == BEGIN_ANEW || this == ASK_FOR_SNAPSHOT;
     }
@@ -30,7 +29,7 @@ enum ResumeDecision {
     /**
      * What has arrived from the source.
      *
-     * @param follows whether the spool has the stream from where the target stands
+     * @param follows whether the spool has the stream from the target's offset
      * @param snapshot which snapshot it has; null if none
      * @param refused whether the source was asked to continue a stream that the target has followed, and began a new one
      */
@@ -39,9 +38,7 @@ enum ResumeDecision {
     }
 
     /**
-     * Decides.
-     *
-     * @param record what the target remembers; null if nothing
+     * @param record null if the target has none
      * @param appliedSince whether something of the stream was applied since the full copy of that record began
      */
     static ResumeDecision of(@Nullable ShardRecord record, Arrived arrived, boolean appliedSince) {

@@ -28,16 +28,16 @@ import org.slf4j.LoggerFactory;
  * The copy of one source shard: a full copy if need be, then its stream, until it is stopped. Runs on a thread of its own.
  *
  * <pre>
- * COPY      → CATCH_UP   the snapshot has been carried over, and what the target has beyond it is gone
+ * COPY      → CATCH_UP   the snapshot has been copied, and the keys that it lacks are removed
  * CATCH_UP  → LIVE       see {@link CatchUp}, also for BEHIND
  * any       → DIVERGED   a key that is known to differ cannot be copied by itself
- * any       → COPY       the source, or the spool, cannot go on from where the target stands; the target has diverged
+ * any       → COPY       the source, or the spool, cannot continue from the target's offset; the target has diverged
  * </pre>
  */
 public final class ShardCopy implements Runnable {
-    /* It lives from setback to setback. Each life connects to the target, reads there how far it has come, and goes on from
-     * there; whatever goes wrong ends it. So there is one way to go on, whether a connection was lost, a primary replaced, or
-     * this process killed. */
+    /* The copy runs as a series of sessions. Each connects to the target, reads its progress there, and resumes from
+     * that. Any failure ends the session. So there is one way to resume, whether a connection was lost, a primary
+     * replaced, or this process killed. */
 
     private static final Logger LOG = LoggerFactory.getLogger(ShardCopy.class);
     private static final int MOST_DIVERGENCES = 3;
@@ -47,7 +47,7 @@ public final class ShardCopy implements Runnable {
     /**
      * What is known of the slots, if the source is a Redis Cluster.
      *
-     * @param nodes its primaries, for one life of a copy
+     * @param nodes opens connections to the source's primaries, for one session
      */
     public record Sharding(Custody custody, Supplier<SourceNodes> nodes) {}
 
@@ -59,7 +59,7 @@ public final class ShardCopy implements Runnable {
     private final Doubts doubts;
     private final @Nullable Sharding sharding;
     private volatile boolean stopped;
-    /** The thread of this while it does what may be cut short anywhere; guarded by this. */
+    /** The copy's thread while it may be interrupted at any point; guarded by this. */
     private @Nullable Thread copying;
 
     /** Why the target is known to differ, until that has been written there. */
@@ -86,7 +86,7 @@ public final class ShardCopy implements Runnable {
 
     /**
      * @param lane the number of the source shard
-     * @param reader of single keys; closed by this
+     * @param reader of single keys; this object closes it
      * @param sharding null if the source has no slots
      */
     public ShardCopy(
@@ -105,7 +105,7 @@ public final class ShardCopy implements Runnable {
         this.sharding = sharding;
     }
 
-    /** Ends it: a full copy at once, since it can be gone on with from any place, and the stream after what is under way. */
+    /** Stops a full copy at once, since it can resume anywhere. Stops the stream after the transactions in flight. */
     public synchronized void stop() {
         stopped = true;
         if (copying != null) {
@@ -134,7 +134,7 @@ public final class ShardCopy implements Runnable {
                     runOnce();
                 } catch (Setback e) {
                     LOG.info("Source shard {}: {}; going on soon", lane, e.getMessage());
-                    if (!stopped) { // that it was to end may be all there was
+                    if (!stopped) { // the stop itself may have caused the failure
                         progress.setback(String.valueOf(e.getMessage()));
                     }
                 }
@@ -154,13 +154,13 @@ public final class ShardCopy implements Runnable {
                     e));
         } catch (RuntimeException e) {
             progress.ended(e);
-        } catch (Error e) { // the memory may be used up; who waits has to know
+        } catch (Error e) { // such as OutOfMemoryError: a waiting caller must learn of it
             progress.ended(new Obstacle("Source shard " + lane + " cannot be copied any further: " + e, e));
             throw e;
         }
     }
 
-    /** Whoever has begun the lanes ends them, and begins anew. */
+    /** Records the lost order in the custody. The thread that watches the source then restarts all lanes. */
     private void moved(SourceMoved why) {
         String text = String.valueOf(why.getMessage());
         if (sharding == null) {
@@ -171,7 +171,7 @@ public final class ShardCopy implements Runnable {
         sharding.custody().lost(text);
     }
 
-    /** From one connection to the target to the first setback. */
+    /** Runs one session, from connecting to the target to the first failure. */
     private void runOnce() throws Setback, InterruptedException, IOException {
         try (Outlets outlets = context.connect();
                 SourceNodes nodes = sharding == null ? null : sharding.nodes().get()) {
@@ -191,7 +191,7 @@ public final class ShardCopy implements Runnable {
                 if (now != null) {
                     giveUp(store, now);
                 } else {
-                    diverged.set(null); // nothing is remembered that could be believed
+                    diverged.set(null); // the target has no record to invalidate
                 }
                 throw new Setback("the copy differs: " + e.getMessage());
             }
@@ -212,7 +212,7 @@ public final class ShardCopy implements Runnable {
         });
     }
 
-    /** What is there is not believed any more. */
+    /** Marks the record as diverged, which forces a new full copy. */
     private void giveUp(TargetStore store, ShardRecord record) throws Setback, InterruptedException {
         String why = String.valueOf(diverged.get());
         store.write(record.in(ShardRecord.Phase.DIVERGED));
@@ -271,7 +271,7 @@ public final class ShardCopy implements Runnable {
             endsOrderly();
             new StreamFollower(way, memory, generation, atGate, following).run(doubts);
         } catch (IOException e) {
-            source.check(generation); // it may have been given up because the source was lost
+            source.check(generation); // a lost source may have caused the generation to be discarded
             throw e;
         }
     }

@@ -7,7 +7,7 @@ import java.util.BitSet;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** Writes what the target remembers of one source shard, as long as that is believed. Confined to one thread. */
+/** Writes the target's record of one source shard during one session. Confined to one thread. */
 final class ShardMemory implements CatchUp.Memory {
 
     private final ShardWay way;
@@ -19,12 +19,12 @@ final class ShardMemory implements CatchUp.Memory {
         this.record = record;
     }
 
-    /** As it was written last. */
+    /** The record that was written last. */
     ShardRecord record() {
         return Objects.requireNonNull(record);
     }
 
-    /** Whether the target is remembered to be in step. */
+    /** Whether the record says that the target is in step. */
     boolean isLive() {
         return record != null && record.phase() == ShardRecord.Phase.LIVE;
     }
@@ -39,14 +39,14 @@ final class ShardMemory implements CatchUp.Memory {
         way.store().write(written);
     }
 
-    /** Writes it after what was written to the target before, on the replicas too. */
+    /** Writes the record once the replicas have all earlier writes, and waits until they have the record too. */
     void writeSafely(ShardRecord next) throws Setback, InterruptedException {
         way.replicated().await(way.context()::now);
         write(next);
         way.replicated().await(way.context()::now);
     }
 
-    /** Slots have come to the shard. */
+    /** Records slots that have moved to the shard. */
     void gained(BitSet more, boolean late) throws Setback, InterruptedException {
         ShardRecord before = record;
         if (before != null) {

@@ -19,13 +19,11 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The way of one source shard to the target, from one connection to the next setback.
+ * One session of a source shard's copy: from connecting to the target to the next failure.
  *
  * @param lane the number of the source shard
  * @param reader of single keys of the source
- * @param store what the target remembers
- * @param slots that are the shard's now; all if the source has none
- * @param progress told how far it is
+ * @param slots the shard's current slots; all if the source has none
  */
 record ShardWay(
         int lane,
@@ -54,7 +52,7 @@ record ShardWay(
         return new ShardWay(lane, source, reader, context, outlets, store, replicated, evictions, slots, progress);
     }
 
-    /** Over what is the shard's now. */
+    /** A sweep over the shard's current slots. */
     Sweep sweep() {
         return new Sweep(outlets, slots.get(), context.selection());
     }
@@ -63,12 +61,11 @@ record ShardWay(
         return new Notes(store, lane);
     }
 
-    /** Where keys that are in doubt are remembered. */
     DoubtStore doubtStore() {
         return new DoubtStore(store.records(), replicated, context::now, lane);
     }
 
-    /** Drops a snapshot that cannot be read on, since the next one may lack what was in the way. Returns what to throw. */
+    /** Discards a snapshot that cannot be read further, since the next one may not have the problem. Returns what to throw. */
     RuntimeException giveUp(Generation generation, Obstacle why) throws Setback {
         context.ownership().check();
         String text = String.valueOf(why.getMessage());
@@ -77,9 +74,9 @@ record ShardWay(
     }
 
     /**
-     * Looks whether the connections and the source are still there, and the target is still this copy's.
+     * Checks that the connections and the source still work, and that this process still owns the target.
      *
-     * @param generation what is copied of the source; null if that is not known yet
+     * @param generation the one that is being copied; null if that is not known yet
      */
     void check(@Nullable Generation generation) throws Setback {
         context.ownership().check();

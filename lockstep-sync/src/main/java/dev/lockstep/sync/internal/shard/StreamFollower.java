@@ -26,17 +26,17 @@ final class StreamFollower {
     private static final long SETTLE_EVERY = TimeUnit.SECONDS.toNanos(1);
     private static final Duration LATE_KEYS = Duration.ofSeconds(1);
     private static final int COMMANDS_TOGETHER = 2_048;
-    /** Beyond that a live copy is behind. */
+    /** With more lag a live copy counts as behind. */
     private static final long MOST_LAG_MILLIS = 1_000;
 
-    /** For whom it follows. */
+    /** The shard's copy, as the follower needs it. */
     interface Owner {
         boolean isStopped();
 
-        /** Told at once, on an event loop, that a transaction went wrong so that nobody knows what it did. */
+        /** Called at once, on an event loop, if a transaction failed and its effect is unknown. */
         void diverged(String why);
 
-        /** Told again and again that the target is in step, and no key is known to differ. */
+        /** Called repeatedly while the target is in step, and no key is known to differ. */
         void equal();
     }
 
@@ -57,7 +57,7 @@ final class StreamFollower {
         this.owner = owner;
     }
 
-    /** @param doubts that are known from before */
+    /** @param doubts those of earlier sessions */
     void run(Doubts doubts) throws Setback, InterruptedException, IOException {
         ShardRecord record = memory.record();
         generation.releaseSnapshot();
@@ -123,7 +123,7 @@ final class StreamFollower {
             } else {
                 mending.rest(copy);
             }
-            // Where commands that are not known here go on and on, there is always a key that has to be read.
+            // While unknown commands keep arriving, some key is always in doubt.
             if (mending.isDone() || (pace.mayMend() && mended.isPrompt(doubts.heldUpTo(), copy.frontier()))) {
                 pace.mended();
                 if (pace.isLive()) {

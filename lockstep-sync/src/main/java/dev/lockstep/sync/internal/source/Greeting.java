@@ -7,19 +7,19 @@ import java.util.List;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
-/** Decides what is told to a server before it is asked to replicate: a pure function. */
+/** Decides which REPLCONF commands precede PSYNC: a pure function. */
 final class Greeting {
-    /* From Valkey 9.1 on a server writes a snapshot as old replicas read it unless it hears of a newer version, and then fails, again
-     * and again, if a hash has fields that expire. In a Redis Cluster a version must not be told: a replica that has one and acknowledges
-     * nothing, as we do, holds up CLUSTER SETSLOT. But who does not take a snapshot without a known length is sent the server's own
-     * file, in its own form. */
+    /* From 9.1 on, Valkey writes a snapshot in the old format unless the replica announces a newer version. That fails, again and
+     * again, if a hash has fields that expire. In a Redis Cluster sync must not announce a version: a replica that has one and
+     * acknowledges nothing, as sync does, blocks CLUSTER SETSLOT. But a replica without the capability "eof" gets the server's own
+     * file, in the server's own format. */
 
     private static final Pattern MAJOR = Pattern.compile("(\\d+)\\.");
     private static final int FIRST_THAT_CHOOSES = 9;
 
     private static final Words WITHOUT_LENGTH = Words.of("REPLCONF", "capa", "eof", "capa", "psync2");
     private static final Words WITH_LENGTH = Words.of("REPLCONF", "capa", "psync2");
-    /** The first whose form of snapshots is Valkey's own, which {@link RdbFormat} knows. */
+    /** The first version with Valkey's own snapshot format, which {@link RdbFormat} knows. */
     private static final Words VERSION = Words.of("REPLCONF", "version", "9.0.0");
 
     private Greeting() {}

@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.source;
 import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** Decides, beat by beat, when a server that says nothing is taken to be gone. */
+/** Decides when a silent server counts as dead. */
 final class Heartbeat {
 
     private static final int DOUBTFUL_BEATS = 2;
@@ -13,7 +13,7 @@ final class Heartbeat {
     private boolean heard;
     private int silentBeats;
 
-    /** @param answersOthers whether the server answers somebody else; must not block */
+    /** @param answersOthers whether the server answers other connections; must not block */
     Heartbeat(SourceSettings settings, BooleanSupplier answersOthers) {
         this.settings = settings;
         this.answersOthers = answersOthers;
@@ -24,7 +24,10 @@ final class Heartbeat {
         heard = true;
     }
 
-    /** To be called once for each {@link SourceSettings#acknowledge}. For how long nothing came, for people, if it is gone; null if not. */
+    /**
+     * Call it once for each {@link SourceSettings#acknowledge}. Returns the length of the silence as text if the server counts as
+     * dead, else null.
+     */
     @Nullable
     String beat() {
         silentBeats = heard ? 0 : silentBeats + 1;
@@ -33,7 +36,7 @@ final class Heartbeat {
         if (silent >= settings.silence().toMillis()) {
             return settings.silence().toMillis() + " ms";
         }
-        // One that stands still closes no connection, and may have nothing to say for repl-ping-replica-period, 10 s.
+        // A frozen server closes no connection. A healthy one may be silent for repl-ping-replica-period, 10 s.
         return silentBeats >= DOUBTFUL_BEATS && !answersOthers.getAsBoolean()
                 ? silent + " ms, and answers nobody else"
                 : null;

@@ -7,18 +7,18 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 
 /**
- * Understands the answer to PSYNC and what follows it, however the bytes are cut: first a line, then the snapshot if there is
- * one, then the stream. Confined to one thread.
+ * Decodes the reply to PSYNC, however its bytes are split: a line, then the snapshot if there is one, then the stream. Confined to
+ * one thread.
  */
 final class PsyncDecoder {
-    /* A snapshot comes in one of two frames. $<length> is followed by as many bytes. $EOF:<40 characters> is followed by
-     * bytes without end, until these 40 come once more. They may be cut anywhere, and the stream may follow them at once.
-     * What could be their beginning is held back until it is known whether it is.
+    /* A snapshot comes in one of two frames. $<length> is followed by so many bytes. $EOF:<40 characters> is followed by bytes
+     * until these 40 characters recur. That marker may be split anywhere, and the stream may follow it at once. Bytes that could
+     * begin the marker are held back until that is decided.
      *
-     * While a server prepares a snapshot it sends line feeds, so that nobody takes it for dead. They are no part of
-     * anything. In the stream they would be: there every byte counts. */
+     * While a server prepares a snapshot, it sends line feeds to show that it is alive. They are ignored. Within the stream they
+     * are not: there every byte counts for the offset. */
 
-    /** What has been understood. Whatever it throws ends the connection. */
+    /** Receives the decoded parts. An exception that it throws ends the connection. */
     interface Intake {
         /** A full copy begins: its snapshot is of this position. */
         void copyBegins(String history, long offset) throws IOException;
@@ -30,12 +30,12 @@ final class PsyncDecoder {
 
         void snapshotEnds() throws IOException;
 
-        /** The stream goes on from where it was to; an empty history is the one that was asked for. */
+        /** The stream continues at the requested offset. An empty history means the requested one. */
         void continued(String history) throws IOException;
 
         void stream(ByteBuf bytes) throws IOException;
 
-        /** The server will not, in its own words. Nothing follows. */
+        /** The server refused with this error. Nothing follows. */
         void refused(String answer);
     }
 
@@ -193,7 +193,7 @@ final class PsyncDecoder {
                 matched = fallback[matched - 1];
             }
         }
-        // What is content now: all that was held and all that has come, but for what may be, or is, the marker.
+        // The content is all held and new bytes, except those that are or may be the marker.
         int content = heldBefore + (at - from) - matched;
         int ofHeld = Math.min(heldBefore, content);
         if (ofHeld > 0) {

@@ -23,7 +23,7 @@ final class PsyncRefusal {
                         + " such as no memory for the fork, or client-output-buffer-limit replica";
     }
 
-    /** The server's own words, and what they ask for. */
+    /** The server's error with its remedy. Without a connection, {@code answer} is why connecting failed. */
     static String explain(NodeAddress node, String answer, boolean connected) {
         String kind = answer.split(" ", 2)[0].toUpperCase(Locale.ROOT);
         String meaning = switch (kind) {

@@ -11,24 +11,24 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A source shard, received: what makes itself a replica of one of its nodes at a time and drains all it sends to a
- * {@link Spool}, from start to {@link #close}. See {@link SourceState} for how it gets on.
+ * Receives one source shard: connects as a replica to one of its nodes at a time, and writes all that the node sends to a
+ * {@link Spool}. {@link SourceState} lists the transitions.
  *
- * <p>All happens on one event loop, which nothing else should share that takes time.
+ * <p>Everything runs on one event loop, which must not be shared with slow work.
  */
 public final class PsyncSource implements AutoCloseable {
-    /* What has arrived is written to the spool before anything else is read, so the server's buffer for us holds what is on
-     * its way. When the spool cannot take it, we hang up: see Spool. A snapshot that it cannot take ends the source for
-     * good, because each attempt costs the server a fork. */
+    /* Received bytes are written to the spool before more are read, so the server's output buffer holds only what is in transit. If
+     * the spool is full, the connection is closed: see Spool. A snapshot that does not fit stops the source for good, because each
+     * attempt costs the server a fork. */
 
-    /** Which node is to be connected to, and what is known of it otherwise. Asked on the event loop; must not block. */
+    /** Chooses the node to connect to. Called on the event loop; must not block. */
     @FunctionalInterface
     public interface Nodes {
-        /** Whom to connect to next, preferably a replica; null if nobody is known just now. */
+        /** The next node, preferably a replica; null if none is known just now. */
         @Nullable
         NodeAddress get();
 
-        /** Whether a node answers others. */
+        /** Whether a node answers other connections. */
         default boolean answers(NodeAddress node) {
             return true;
         }
@@ -94,10 +94,7 @@ public final class PsyncSource implements AutoCloseable {
     private @Nullable SourceConnection connection;
     private int failures;
 
-    /**
-     * @param loop on which all happens
-     * @param nodes asked before each attempt
-     */
+    /** @param nodes asked before each attempt */
     public PsyncSource(
             LinkOpener opener,
             EventLoop loop,
@@ -113,7 +110,7 @@ public final class PsyncSource implements AutoCloseable {
         this.listener = listener;
     }
 
-    /** Begins, where the spool's current generation ends, or with a full copy if there is none. To be called once. */
+    /** Starts at the end of the spool's current generation, or with a full copy if there is none. Call it once. */
     public void start() {
         loop.execute(this::connect);
     }
@@ -122,7 +119,7 @@ public final class PsyncSource implements AutoCloseable {
         return state;
     }
 
-    /** Leaves the node that it is connected to, and asks for another one. */
+    /** Closes the current connection, and chooses a node again. */
     public void reconnect(String why) {
         loop.execute(() -> {
             SourceConnection present = connection;
@@ -132,7 +129,7 @@ public final class PsyncSource implements AutoCloseable {
         });
     }
 
-    /** Ends it. Returns when nothing is written to the spool any more. */
+    /** Returns when nothing is written to the spool any more. */
     @Override
     public void close() {
         if (loop.inEventLoop()) {
@@ -156,7 +153,7 @@ public final class PsyncSource implements AutoCloseable {
         listener.stopped(why);
     }
 
-    /** Lets go of the connection, if there is one, and of a snapshot that will not arrive by it. */
+    /** Closes the connection, if there is one, and discards its incomplete snapshot. */
     private void leave(String why) {
         SourceConnection present = connection;
         connection = null;

@@ -18,13 +18,13 @@ import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Finds out whether the sentinels of a source would leave a primary alone that takes no writes. */
+/** Checks that the sentinels of a source would not fail over a primary whose writes are paused. */
 final class SentinelPatience {
-    /* Sentinels send messages to the primary that count as writes, on the connection on which they ask whether it lives. So
-     * to them a primary that is paused is silent, until they connect anew, which they do after half of
-     * down-after-milliseconds, and not before 15 s. If that setting is too small they fail over before.
+    /* A sentinel publishes to the primary, which counts as a write, on the same connection as its PING. So a paused primary looks
+     * silent until the sentinel reconnects. It does so after half of down-after-milliseconds, and not before 15 s. If that setting
+     * is too small, the sentinels fail over first.
      *
-     * One that is down does not count, since it takes nobody for dead. One that refuses to be asked does. */
+     * A sentinel that is down is ignored, since it cannot vote. One that refuses the question fails the check. */
 
     private static final Logger LOG = LoggerFactory.getLogger(SentinelPatience.class);
     private static final long LEAST_MILLIS = 15_000;
@@ -47,7 +47,7 @@ final class SentinelPatience {
     /**
      * Asks all sentinels of a source, if it has some.
      *
-     * @throws Obstacle if one would not, or that cannot be known
+     * @throws Obstacle if one would fail over, or that cannot be found out
      */
     static void check(Deployment source, EventLoopGroup loops) throws InterruptedException {
         if (source.mode() == Deployment.Mode.SENTINEL) {

@@ -20,52 +20,52 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** One connection to one node, from the attempt to make it to its end. Nothing it is told after that counts. */
+/** One replication connection to one node. It ignores all events after its end. */
 final class SourceConnection implements Link.Fate, PsyncDecoder.Intake {
 
-    /* To the server we are a replica, and it has uses for replicas that we must not be put to. It counts those that
-     * acknowledge for WAIT; FAILOVER hands over to one that has acknowledged all. Neither must be us: what we have is no
-     * copy that could be read or promoted. (A primary that was told to FAILOVER while we acknowledged its offset became a
-     * replica of port 0 and took no more writes until it was aborted by hand.) So a primary is told with every
-     * acknowledgement that we are alive and hold nothing. It costs this: a primary that is shut down in order waits for its
-     * replicas for shutdown-timeout, 10 s, unless it is told not to. A replica that we read from is told the truth, because
-     * there is neither WAIT nor FAILOVER, and its shutdown waits a second at most; when it is promoted, it drops us. Who may
-     * not call INFO is taken to read from a primary. min-replicas-to-write counts whoever acknowledges,
-     * wherever; nothing can be done about that, except by reading from a replica.
+    /* The server takes sync for a replica. It counts acknowledging replicas for WAIT, and FAILOVER promotes one that
+     * has acknowledged everything. Neither may apply to sync, whose data cannot be read or promoted. (A primary that
+     * got FAILOVER while sync acknowledged its offset became a replica of port 0, and refused writes until the
+     * failover was aborted by hand.) So sync always acknowledges offset 0 to a primary. The cost: on an orderly
+     * shutdown a primary waits shutdown-timeout, 10 s, for its replicas, unless that is turned off. A replica gets
+     * the true offset: it has neither WAIT nor FAILOVER, its shutdown waits a second at most, and it drops the
+     * connection when it is promoted. If the user may not call INFO, the node is assumed to be a primary.
+     * min-replicas-to-write counts every replica that acknowledges, at any offset. Only reading from a replica avoids
+     * that.
      *
-     * REPLCONF GETACK in the stream is not answered: it stands for somebody's WAIT.
+     * REPLCONF GETACK in the stream is not answered: it comes from a client's WAIT.
      *
-     * INFO of the server lists us with the port that we announce. With none it says 0, which clients that look for replicas
-     * there skip or fail to reach. Sentinel does list port 0 as a replica: one that is down and never promoted, but for
-     * good, until SENTINEL RESET. A port that cannot exist it leaves out. So that is what a Sentinel group is told, whose
-     * clients ask sentinels; others are told nothing, because some clients fail to read such a port in INFO. */
+     * The server's INFO lists sync with the port that it announces. Without one it shows 0, which clients that look for replicas
+     * there skip or fail to reach. Sentinel lists port 0 as a replica that is down and never promoted, and keeps it until SENTINEL
+     * RESET. It ignores a port that cannot exist. So sync announces such a port in a Sentinel group, whose clients ask the
+     * sentinels. Elsewhere it announces none, because some clients fail to parse such a port in INFO. */
 
     private static final String NO_PORT = "65536";
     private static final int FIRST_ACKNOWLEDGEMENTS = 20;
     private static final int FIRST_ACKNOWLEDGEMENT_MILLIS = 50;
 
-    /** Whose connection it is, as long as it is that. */
+    /** The source that opened the connection. */
     interface Owner {
         boolean has(SourceConnection connection);
 
         void is(SourceState state);
 
-        /** Whether a node answers somebody else; must not block. */
+        /** Whether a node answers other connections; must not block. */
         boolean answersOthers(NodeAddress node);
 
         /** The connection works, so the next attempt need not wait. */
         void works();
 
-        /** It was not accepted; there may be another attempt. */
+        /** The node did not accept the connection; another attempt may follow. */
         void refused(String why);
 
-        /** It ended after it had been accepted; there is another attempt. */
+        /** The connection ended after it was accepted; another attempt follows. */
         void lost(String why);
 
-        /** It is to end, and nothing is to be received for a while. */
+        /** Ends the connection, and receives nothing for a while. */
         void rest(String why, boolean full);
 
-        /** It is to end, and there is to be no other one. */
+        /** Ends the connection for good. */
         void stop(String why);
     }
 
@@ -271,8 +271,8 @@ final class SourceConnection implements Link.Fate, PsyncDecoder.Intake {
     }
 
     /**
-     * After a snapshot without a known length the server keeps the stream back until it hears of us, and it does not
-     * hear what comes before it has noticed that its child has ended.
+     * After a snapshot of unknown length the server holds back the stream until the first ACK. It ignores an ACK that arrives
+     * before it has noticed the end of its child process.
      */
     private void beginStream(int times) {
         if (isOver() || times == 0) {
@@ -344,7 +344,7 @@ final class SourceConnection implements Link.Fate, PsyncDecoder.Intake {
         }
     }
 
-    /** Ends the connection. A snapshot of which a part is there is of no use: no server can continue it. */
+    /** Ends the connection. An incomplete snapshot is discarded, since no server can continue it. */
     void end(String why) {
         if (link != null) {
             link.close();

@@ -25,15 +25,12 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
-/**
- * The primaries of a source, to be asked. Connects when somebody is first asked; also after it was closed. Confined to one
- * thread.
- */
+/** Sends questions to the primaries of a source. Connects on first use, even after {@link #close}. Confined to one thread. */
 public final class SourceNodes implements AutoCloseable {
 
     private static final byte[] EXISTS = ascii("EXISTS");
 
-    /** What a primary said of the slots, and up to where it had written then. */
+    /** A primary's slots, and its position at the same moment. */
     public record Seen(SlotView slots, Position position) {}
 
     private final TopologyWatcher source;
@@ -49,9 +46,9 @@ public final class SourceNodes implements AutoCloseable {
     }
 
     /**
-     * What the primary of a shard of a Redis Cluster says now.
+     * The current slots and position of a Redis Cluster shard's primary.
      *
-     * @throws Setback if it does not answer, or nobody is known to be the primary
+     * @throws Setback if it does not answer, or no primary is known
      * @throws SourceMoved if there is no such shard any more
      */
     public Seen view(String shard) throws Setback, InterruptedException {
@@ -82,7 +79,7 @@ public final class SourceNodes implements AutoCloseable {
         Reply told = ofCluster(shard).askOrError(Words.of(EXISTS, key));
         if (told instanceof Reply.Failure failure) {
             if (failure.is("ASK") || failure.is("MOVED")) {
-                return false; // it has not got it, or has none of that slot
+                return false; // the node lacks the key, or its whole slot
             }
             throw new Setback("source shard " + shard + " answered EXISTS with: " + failure.text());
         }
@@ -99,7 +96,7 @@ public final class SourceNodes implements AutoCloseable {
     /**
      * The primary of a shard.
      *
-     * @throws Setback if it cannot be connected to, or nobody is known to be the primary
+     * @throws Setback if it cannot be connected to, or no primary is known
      */
     Replies of(String shard) throws Setback, InterruptedException {
         Node primary = primary(shard);

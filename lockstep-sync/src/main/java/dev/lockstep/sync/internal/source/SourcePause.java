@@ -22,18 +22,17 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The time in which no primary of a source takes writes: prolonged by a thread of its own, until it is closed or {@link #hold
- * held}. One thread owns it.
+ * Pauses writes at all primaries of a source. A thread of its own renews the pause until it is closed or {@link #hold held}. One
+ * thread owns it.
  */
 public final class SourcePause implements AutoCloseable {
-    /* CLIENT PAUSE WRITE: who writes waits, and what was acknowledged before lies at or below the offset that is read after
-     * it. The pause is short, and prolonged all the while, so that it ends by itself soon after this process does. It counts
-     * only if it has no gap: each prolongation has to be answered before the one before it has run out, by the same primary
-     * in the same history. A primary that was replaced meanwhile takes no writes, but its successor does: so whatever
-     * changes there ends it.
+    /* CLIENT PAUSE WRITE blocks writing clients, so every acknowledged write is at or below the offset that is read afterwards. The
+     * pause is short and is renewed continually, so it ends soon after this process does. It counts only if it has no gap: the same
+     * primary, in the same history, must confirm each renewal before the previous one runs out. The successor of a replaced primary
+     * accepts writes, so any change of primary breaks the pause.
      *
-     * All are asked at the same time, and prolonging begins before anything else is asked: so neither their number nor a slow
-     * network uses up the time of the first of them. */
+     * All primaries are asked at once, and the renewals begin before any other question. So neither their number nor a slow network
+     * uses up the first primary's pause. */
 
     private static final Logger LOG = LoggerFactory.getLogger(SourcePause.class);
     private static final long PAUSE_MILLIS = 10_000;
@@ -42,11 +41,7 @@ public final class SourcePause implements AutoCloseable {
     private static final Words UNPAUSE = Words.of("CLIENT", "UNPAUSE");
     private static final Words STAND = Words.of("INFO", "replication");
 
-    /**
-     * Where a primary stood when it took no more writes.
-     *
-     * @param shard its name
-     */
+    /** The position of the named shard's primary while its writes are paused. */
     public record Stand(String shard, NodeAddress node, String history, long offset) {}
 
     private static final class Paused {
@@ -82,9 +77,9 @@ public final class SourcePause implements AutoCloseable {
     }
 
     /**
-     * Begins it at all primaries.
+     * Pauses all primaries.
      *
-     * @throws Obstacle if one of them still takes writes; what was begun ends with {@link #close}
+     * @throws Obstacle if one of them still accepts writes; {@link #close} unpauses the others
      */
     public List<Stand> begin() throws InterruptedException {
         try {
@@ -118,7 +113,7 @@ public final class SourcePause implements AutoCloseable {
                 .toList();
     }
 
-    /** Pauses them, or prolongs that: a shorter time does not end a longer one. */
+    /** Pauses the primaries, or renews the pause. A shorter time does not end a longer one. */
     private void pauseAll(long millis) throws Setback, InterruptedException {
         longest = Math.max(longest, millis);
         long now = clock.getAsLong();
@@ -140,7 +135,6 @@ public final class SourcePause implements AutoCloseable {
         }
     }
 
-    /** Where they are now. */
     private List<Stand> stands() throws Setback, InterruptedException {
         List<CompletableFuture<Reply>> asked = sendAll(STAND);
         List<Stand> told = new ArrayList<>();
@@ -170,7 +164,7 @@ public final class SourcePause implements AutoCloseable {
         } catch (Setback | RuntimeException e) {
             broken = String.valueOf(e.getMessage());
         } catch (InterruptedException e) {
-            // it is over
+            // the pause is closed or held
         }
     }
 
@@ -198,7 +192,7 @@ public final class SourcePause implements AutoCloseable {
         return told;
     }
 
-    /** @throws Obstacle if somebody may have written to the source since it began */
+    /** @throws Obstacle if the source may have accepted a write since the pause began */
     public void check() {
         String why = broken;
         if (why != null) {
@@ -214,7 +208,7 @@ public final class SourcePause implements AutoCloseable {
     /**
      * As {@link #check}, but asks every primary now.
      *
-     * @return where they are, which is further than before at least by what they tell their replicas of themselves
+     * @return their positions, which advance even in a pause, by the pings to their replicas
      */
     public List<Stand> checkNow() throws InterruptedException {
         return renewed(PAUSE_MILLIS);
@@ -231,9 +225,9 @@ public final class SourcePause implements AutoCloseable {
     }
 
     /**
-     * Looks once more, and leaves the pause to end by itself after such a time, or when what has been asked for is over.
+     * Checks once more, stops the renewals, and lets the pause run out after this time, or after the last renewal if that is later.
      *
-     * @return for how long it is left
+     * @return how long the pause will last
      */
     public Duration hold(Duration time) throws InterruptedException {
         long millis = Math.max(PAUSE_MILLIS, time.toMillis()); // a server does not shorten a pause
@@ -243,7 +237,6 @@ public final class SourcePause implements AutoCloseable {
         return Duration.ofMillis(millis);
     }
 
-    /** For how long it has been. */
     public Duration elapsed() {
         return Duration.ofNanos(clock.getAsLong() - begun);
     }
@@ -253,10 +246,10 @@ public final class SourcePause implements AutoCloseable {
         thread.join();
     }
 
-    /** Has writes taken again, unless it is {@link #hold held}. */
+    /** Ends the pause, unless it is {@link #hold held}. */
     @Override
     public void close() {
-        boolean interrupted = Thread.interrupted(); // or else nobody could be asked any more
+        boolean interrupted = Thread.interrupted(); // an interrupt would prevent the unpause
         try {
             stopRenewing();
         } catch (InterruptedException e) {
@@ -271,7 +264,7 @@ public final class SourcePause implements AutoCloseable {
         }
     }
 
-    /** Whether it was interrupted meanwhile. */
+    /** Returns whether the thread was interrupted meanwhile. */
     private boolean unpause() {
         boolean interrupted = false;
         List<CompletableFuture<Reply>> asked = sendAll(UNPAUSE);

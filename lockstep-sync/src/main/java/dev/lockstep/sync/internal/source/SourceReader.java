@@ -20,20 +20,15 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Single values of a source shard, each with the offset at which it is that. Connects when it is first needed. Confined to one
- * thread.
- */
+/** Reads single values of a source shard, each with the offset at which it was read. Connects on first use. Confined to one thread. */
 public final class SourceReader implements AutoCloseable {
-    /* A transaction reads the value, when it expires, and where the stream stands: nothing comes in between. It is read from
-     * the primary, because a replica hides a key that is over its time by its own clock, before its primary has said so. */
+    /* One transaction reads the value, its expiry time and the replication offset, so no write comes in between. It runs on the
+     * primary, because a replica hides a key that has expired by its own clock before the primary deletes it. */
 
     private static final long MOST_BYTES = 64L << 20;
     private static final long TOGETHER_BYTES = 32L << 20;
 
     /**
-     * A value.
-     *
      * @param payload as DUMP gives it; null if there is no such key
      * @param expireAt milliseconds since 1970; -1 if it does not expire
      * @param history in which the offset counts
@@ -44,17 +39,14 @@ public final class SourceReader implements AutoCloseable {
     private final String shard;
     private final SourceNodes nodes;
 
-    /**
-     * @param shard its name
-     * @param nodes closed by this
-     */
+    /** @param nodes this object closes them */
     public SourceReader(String shard, SourceNodes nodes) {
         this.shard = shard;
         this.nodes = nodes;
     }
 
     /**
-     * Reads some of these keys, at least the first, and no more than go into memory together.
+     * Reads as many of these keys as fit into memory together, and at least the first.
      *
      * @throws Setback if it may succeed later
      * @throws Divergence if it cannot: a value is too large, or the source does not allow it
@@ -102,7 +94,7 @@ public final class SourceReader implements AutoCloseable {
         }
     }
 
-    /** Whether a hash has none of these fields now, or is not there at all; no if its user may not be told. */
+    /** Whether a hash has none of these fields now, or is not there at all; false if the user may not ask. */
     public boolean lacks(DatabaseKey key, Set<ByteBuffer> fields) throws Setback, InterruptedException {
         Replies node = nodes.of(shard);
         List<byte[]> words = new ArrayList<>(List.of(ascii("HMGET"), key.bytes()));
@@ -125,7 +117,7 @@ public final class SourceReader implements AutoCloseable {
         return Words.of(ascii(name), key.bytes());
     }
 
-    /** As many as go together. */
+    /** The keys that fit into memory together. */
     private static List<DatabaseKey> fitting(Replies node, List<DatabaseKey> keys)
             throws Setback, InterruptedException {
         List<CompletableFuture<Reply>> sizes = new ArrayList<>();
@@ -156,7 +148,7 @@ public final class SourceReader implements AutoCloseable {
         return some;
     }
 
-    /** Where the source's stream stands: all that the source has written before this was called comes before it. */
+    /** The primary's position, which is past every write that preceded this call. */
     public Position position() throws Setback, InterruptedException {
         return positionIn(nodes.of(shard).ask(Words.of("INFO", "replication")));
     }
@@ -166,12 +158,12 @@ public final class SourceReader implements AutoCloseable {
         return nodes.of(shard).askOrError(question);
     }
 
-    /** The address of the shard's primary, for people. */
+    /** The address of the shard's primary, as text for the user. */
     public String primary() throws Setback, InterruptedException {
         return nodes.of(shard).toString();
     }
 
-    /** The id of the primary's process, which is new at each start; null if the server does not tell it. */
+    /** The id of the primary's process, which is new at each start; null if the server does not report it. */
     public @Nullable String runId() throws Setback, InterruptedException {
         String id = Replies.info(ask(Words.of("INFO", "server"))).field("run_id");
         return id == null || id.isEmpty() ? null : id;

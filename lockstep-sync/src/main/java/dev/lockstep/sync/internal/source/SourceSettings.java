@@ -8,7 +8,7 @@ import java.util.function.LongSupplier;
  *
  * @param name what {@code CLIENT LIST} of the server shall show
  * @param hideFromSentinel whether the deployment is a Sentinel group: see {@link PsyncSource}
- * @param acknowledge how often it says that it is alive
+ * @param acknowledge the time between two REPLCONF ACK
  * @param silence after how long without a byte a server counts as dead. A primary sends something every
  *     {@code repl-ping-replica-period}, 10 s unless changed.
  * @param firstDelay how long it waits after a failure before it connects again; each further time twice as long

@@ -20,7 +20,7 @@ import dev.lockstep.topology.NodeAddress;
  */
 public sealed interface SourceState {
 
-    /** It looks for a node that accepts it. {@code last} is what the latest attempt came to, for people; empty before. */
+    /** Looks for a node that accepts the connection. {@code last} describes the latest failure; empty before the first. */
     record Connecting(int attempt, String last) implements SourceState {}
 
     /** A snapshot is being prepared or received. */
@@ -29,9 +29,9 @@ public sealed interface SourceState {
     /** The stream arrives. */
     record Streaming(NodeAddress node, Generation generation) implements SourceState {}
 
-    /** It receives nothing, on purpose. */
+    /** Receives nothing, on purpose. */
     record Waiting(String why) implements SourceState {}
 
-    /** It does not go on by itself. */
+    /** Has stopped for good. */
     record Stopped(String why) implements SourceState {}
 }

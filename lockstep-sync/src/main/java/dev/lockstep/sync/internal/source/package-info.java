@@ -1,8 +1,8 @@
 /**
- * The deployment that is copied: a link as a replica has it, single questions, and a pause of its writes.
+ * The deployment that is copied: a replication connection, single questions, and a pause of its writes.
  *
- * <p>When the source fails over, {@link dev.lockstep.sync.internal.source.PsyncSource} connects to another node. If that goes on with the
- * same history, it is asked to continue the stream; if it cannot, it sends a snapshot, and a full copy follows.
+ * <p>When the source fails over, {@link dev.lockstep.sync.internal.source.PsyncSource} connects to another node. That node is asked
+ * to continue the stream. If its history does not allow that, it sends a snapshot, and a full copy follows.
  *
  * <p>Knows nothing of the target.
  */

@@ -5,23 +5,23 @@ import java.util.OptionalLong;
 import java.util.TreeMap;
 
 /**
- * When which part of a stream arrived. Servers before Redis 7.0 send times of expiry that count from the moment at which they were
- * sent. Of what had waited somewhere that moment is not known. Thread-safe.
+ * Records when each part of a stream arrived. Servers before Redis 7.0 send expiry times that are relative to the moment of
+ * sending. That moment is unknown for bytes that were delayed. Thread-safe.
  */
 public final class ArrivalTimes {
 
     /** Parts that arrive within this time count as one. */
     private static final long STEP_MILLIS = 50;
-    /** What comes first after so long a silence may have been held up on its way. */
+    /** The first bytes after so long a silence may have been delayed in transit. */
     private static final long SILENCE_MILLIS = 1_000;
 
     private static final int MOST = 100_000;
     private static final long NOT_KNOWN = -1;
 
-    /** The time at which everything up to an offset had arrived that lies behind the offset before. */
+    /** The arrival time of each part of the stream, by the offset of its end. */
     private final TreeMap<Long, Long> times = new TreeMap<>();
 
-    /** Of what comes before it nothing is known. */
+    /** No arrival times are known before this offset. */
     private long from = Long.MAX_VALUE;
 
     private long waitedUntil;
@@ -29,7 +29,7 @@ public final class ArrivalTimes {
     private long brokenSilenceAt;
 
     /**
-     * A server is connected to.
+     * Records a new connection to a server.
      *
      * @param end up to which the stream had arrived by then
      * @param written how much of it the server had written by then
@@ -62,11 +62,11 @@ public final class ArrivalTimes {
     /**
      * Some of the stream that arrived together.
      *
-     * @param at milliseconds since 1970; empty if that says nothing of when it was sent
+     * @param at milliseconds since 1970; empty if the arrival says nothing about when the part was sent
      */
     public record Part(long to, OptionalLong at) {}
 
-    /** The part that a unit is in which ends at this offset. */
+    /** The part that contains the unit which ends at this offset. */
     public synchronized Part of(long offset) {
         Map.Entry<Long, Long> part = times.ceilingEntry(offset);
         boolean isKnown = part != null && part.getValue() != NOT_KNOWN && offset > Math.max(from, waitedUntil);
@@ -75,7 +75,7 @@ public final class ArrivalTimes {
                 : new Part(offset, OptionalLong.empty());
     }
 
-    /** What comes before this offset is not asked for any more. */
+    /** Drops the times before this offset. */
     synchronized void release(long offset) {
         while (times.size() > 1 && times.firstKey() < offset) {
             from = times.pollFirstEntry().getKey();

@@ -12,8 +12,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One snapshot of a source shard, or a known position, and all of the stream that follows it: what a copy can be made from.
- * Thread-safe; only the source that fills it appends.
+ * One snapshot of a source shard, or a known position, with all of the stream that follows it. Thread-safe; only the source that
+ * fills it appends.
  */
 public final class Generation {
 
@@ -39,7 +39,7 @@ public final class Generation {
         this.shared = shared;
     }
 
-    /** One that begins now, with a snapshot of that position or without. */
+    /** Creates a generation at a position, with or without a snapshot. */
     static Generation begin(Path folder, StreamStart origin, boolean withSnapshot, Spool.Shared shared)
             throws IOException {
         Files.createDirectories(folder);
@@ -50,7 +50,7 @@ public final class Generation {
         return new Generation(folder, record, snapshot, stream, shared);
     }
 
-    /** What is sound of the one in this folder. */
+    /** Opens the undamaged part of the generation in this folder. */
     static Generation reopen(Path folder, Spool.Shared shared) throws IOException {
         SpoolRecord record = SpoolRecord.read(folder);
         if (record.snapshot() == SpoolRecord.ARRIVING) {
@@ -63,12 +63,12 @@ public final class Generation {
         return new Generation(folder, record, snapshot, stream, shared);
     }
 
-    /** Where its stream begins: the position of its snapshot, if it has one. Of the stream less may be kept. */
+    /** Where its stream begins: the position of its snapshot, if it has one. The beginning of the stream may have been released. */
     public StreamStart origin() {
         return record.origin();
     }
 
-    /** Which snapshot it has, like no other. */
+    /** A random id of its snapshot. */
     public String id() {
         return record.id();
     }
@@ -88,7 +88,7 @@ public final class Generation {
         return stream;
     }
 
-    /** When which part of the stream arrived, as far as this process has received it. */
+    /** The arrival times of the stream that this process has received. */
     public ArrivalTimes arrivals() {
         return arrivals;
     }
@@ -103,7 +103,7 @@ public final class Generation {
         return stream.end();
     }
 
-    /** The snapshot, readable while it arrives; null if the stream began without one or it was let go of. */
+    /** The snapshot, readable while it arrives; null if the stream began without one or it was released. */
     public @Nullable SnapshotFile snapshot() {
         return record.snapshot() == SpoolRecord.NONE ? null : snapshot;
     }
@@ -124,14 +124,14 @@ public final class Generation {
         return record.contains(history, offset, stream.end());
     }
 
-    /** The target holds the stream up to this offset at least in parts, also where this has not received it. */
+    /** Records that some slots of the target hold the stream up to this offset, which may be past this generation's end. */
     public void appliedUpTo(long offset) {
         applied = offset;
     }
 
     /**
-     * Whether a server's history has all that the target already holds, so that it can continue this. What lies before the end was
-     * received in one piece; what lies behind it the server may have lost, if it has replaced another one.
+     * Whether a server's history has everything that the target holds, so that it can continue this generation. The stream up to
+     * the end was received without a gap. A server that replaced another one may have lost what follows.
      */
     public boolean isContinuedBy(ReplicationInfo server) {
         return applied <= end()
@@ -139,7 +139,7 @@ public final class Generation {
                 || (history().equals(server.parentHistory()) && applied <= server.parentCut());
     }
 
-    /** What was damaged when it was opened, and given up. */
+    /** The damage that was found and cut off when it was opened. */
     List<String> findings() {
         return stream.findings();
     }
@@ -150,8 +150,8 @@ public final class Generation {
     }
 
     /**
-     * The stream goes on in another history from its end on. To be called before what belongs to it is appended: else a
-     * server of the old history could be asked to continue what it never had.
+     * Records that the stream continues in another history from its end on. Call it before appending bytes of that history.
+     * Otherwise a server of the old history could be asked to continue bytes that it never had.
      */
     public synchronized void continuedAs(String history) throws IOException {
         if (!history.equals(record.history())) {
@@ -159,7 +159,7 @@ public final class Generation {
         }
     }
 
-    /** The last byte of the snapshot has arrived. It is on the disk, and outlasts the process as a whole, a little later. */
+    /** Marks the snapshot as complete. A background task then syncs it to disk, after which it survives the process. */
     public void snapshotComplete() {
         SnapshotFile arrived = snapshot;
         if (arrived == null) {
@@ -183,7 +183,7 @@ public final class Generation {
         });
     }
 
-    /** The target holds all of the snapshot. */
+    /** Deletes the snapshot, once the target holds all of it. */
     public synchronized void releaseSnapshot() throws IOException {
         if (snapshot != null && record.snapshot() != SpoolRecord.NONE) {
             replace(record.withSnapshot(SpoolRecord.NONE));
@@ -192,8 +192,8 @@ public final class Generation {
     }
 
     /**
-     * The target holds the stream up to this offset: files with nothing else are removed, but for the latest, as long as there is
-     * room. A server that restarts without its last writes can be given them from there.
+     * Deletes the files before an offset that the target holds. The latest of them stays while the spool has room, for a target
+     * server that restarts without its last writes.
      */
     public void release(long offset) throws IOException {
         arrivals.release(offset);
@@ -209,7 +209,7 @@ public final class Generation {
         record = next;
     }
 
-    /** Nobody needs it any more. Whoever still reads is told so. */
+    /** Removes the generation's folder in the background. Readers and the appending source then get an exception. */
     public void discard(String why) {
         synchronized (this) {
             if (discarded) {
@@ -242,7 +242,6 @@ public final class Generation {
         }
     }
 
-    /** Its folder and how far it has come, for people. */
     @Override
     public String toString() {
         return folder.getFileName() + " "

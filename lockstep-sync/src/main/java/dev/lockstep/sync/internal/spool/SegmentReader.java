@@ -7,10 +7,10 @@ import java.nio.file.StandardOpenOption;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
-/** A place in one file of a stream, from which it is read block by block, each of them checked. Confined to one thread. */
+/** Reads one file of a stream block by block, and checks each block. Confined to one thread. */
 final class SegmentReader {
-    /* What is read ahead saves most of the calls of the system when blocks are small. Never further than the file is known
-     * to be sound, though: what is beyond may be half written. */
+    /* Reading ahead saves most system calls when blocks are small. It stops at the segment's known size, since bytes after that may
+     * be half written. */
 
     private static final int WINDOW = 2 * (StreamSegment.MAX_BLOCK + StreamSegment.BLOCK_HEAD);
 
@@ -32,7 +32,7 @@ final class SegmentReader {
         this.channel = FileChannel.open(segment.file, StandardOpenOption.READ);
     }
 
-    /** The place in the file behind the block. */
+    /** The position in the file after the current block. */
     long position() {
         return position;
     }
@@ -46,12 +46,12 @@ final class SegmentReader {
         return blockLength;
     }
 
-    /** Whether the block has the byte behind this offset. */
+    /** Whether the block has the byte after this offset. */
     boolean has(long offset) {
         return blockOffset >= 0 && offset >= blockOffset && offset < blockOffset + blockLength;
     }
 
-    /** Stands before a block, whose place in the file is given. */
+    /** Moves to the block at this position in the file. */
     void seek(long place) {
         position = place;
         blockOffset = -1;
@@ -59,9 +59,9 @@ final class SegmentReader {
     }
 
     /**
-     * Goes on to the next block, which has to begin at an offset.
+     * Reads the next block, which must begin at this offset.
      *
-     * @return what is wrong with it, and it stays where it was; null if it is sound
+     * @return the block's damage, and the reader does not move; null if the block is intact
      */
     @Nullable
     String advance(long offset) throws IOException {

@@ -13,9 +13,9 @@ import org.jspecify.annotations.Nullable;
 
 /** A snapshot in a file, which can be read while it arrives. One thread appends, any may read. */
 public final class SnapshotFile implements SnapshotBytes {
-    /* Readers have a channel of their own: interrupting a thread that reads closes the channel that it reads by. */
+    /* Readers have their own channel, because an interrupt closes the channel that the thread reads from. */
 
-    /** Whoever waits is woken for so much at once: a source sends many small pieces. */
+    /** A waiting reader wakes only for so many bytes, since a source sends many small pieces. */
     private static final int WOKEN_BYTES = 64 << 10;
 
     private final Path file;
@@ -38,7 +38,6 @@ public final class SnapshotFile implements SnapshotBytes {
         this.writing = writing;
     }
 
-    /** One that begins to arrive. */
     static SnapshotFile begin(Path file, SpoolSpace space) throws IOException {
         return new SnapshotFile(
                 file,
@@ -50,7 +49,7 @@ public final class SnapshotFile implements SnapshotBytes {
                         StandardOpenOption.WRITE));
     }
 
-    /** One that had arrived as a whole, of this length. */
+    /** Opens a complete snapshot, which must have this length. */
     static SnapshotFile reopen(Path file, SpoolSpace space, long length) throws IOException {
         long size = Files.size(file);
         if (size != length) {
@@ -69,7 +68,7 @@ public final class SnapshotFile implements SnapshotBytes {
         return received;
     }
 
-    /** How many bytes it will have; -1 while nobody knows. */
+    /** How many bytes it will have; -1 while that is unknown. */
     public long length() {
         return length;
     }
@@ -78,7 +77,7 @@ public final class SnapshotFile implements SnapshotBytes {
         return complete;
     }
 
-    /** The source said how long it will be. */
+    /** Sets the length that the source announced. */
     public void expect(long bytes) throws SpoolFullException {
         if (bytes > space.limit() - space.used()) {
             throw new SpoolFullException(bytes, space.used(), space.limit());
@@ -109,19 +108,18 @@ public final class SnapshotFile implements SnapshotBytes {
         }
     }
 
-    /** The last byte has arrived. */
     synchronized void complete() {
         length = received;
         complete = true;
         notifyAll();
     }
 
-    /** Makes sure that what has arrived outlasts a failure of the machine. */
+    /** Syncs the file to disk. */
     void force() throws IOException {
         writing.force(true);
     }
 
-    /** The rest will never arrive, or nobody may read it any more: who waits for it is told why. */
+    /** Makes current and future reads fail with this reason. */
     synchronized void abandon(String why) {
         if (abandoned == null) {
             abandoned = why;
@@ -179,7 +177,6 @@ public final class SnapshotFile implements SnapshotBytes {
         }
     }
 
-    /** Removes the file. */
     void delete() throws IOException {
         close();
         Files.deleteIfExists(file);

@@ -23,27 +23,23 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * The folder in which all that arrives from one source shard waits until the target holds it. Of one process at a time.
- * Thread-safe.
- */
+/** The folder that keeps the data of one source shard until the target holds it. One process at a time may use it. Thread-safe. */
 public final class Spool implements AutoCloseable {
-    /* A full copy begins a generation: a folder with the snapshot and the stream that follows it. The generation before it
-     * stays readable until it is discarded, so that whoever is reading can come to an end. Only one whose snapshot never
-     * arrived as a whole is discarded by its successor: there is nothing to be made of it.
+    /* A full copy begins a generation: a folder with the snapshot and the stream that follows it. The previous generation stays
+     * readable until it is discarded, so that its reader can finish. A new generation discards its predecessor only if that one's
+     * snapshot is incomplete, and so useless.
      *
-     * When the spool is opened, the latest generation that is whole becomes the current one, and all others are removed: a
-     * source that answered with a full copy cannot continue what was before.
+     * When the spool is opened, the latest complete generation becomes the current one, and all others are removed. A source that
+     * answered with a full copy cannot continue an earlier generation.
      *
-     * All files together take no more room than was allowed. When it is used up, bytes are refused, not dropped. Whoever
-     * receives them has to stop receiving: the socket must not be left standing, because then the source keeps for us, in
-     * its memory, what we do not take. So the source is left, and asked to continue when there is room. If its backlog does
-     * not reach back so far any more by then, it makes a full copy. */
+     * All files together stay within the limit. A full spool refuses bytes, and never drops them. The receiver must then close its
+     * connection: with an unread socket the source would buffer the stream in its own memory. When there is room again, the source
+     * is asked to continue. If its backlog no longer reaches back that far, it sends a full copy. */
 
     private static final Logger LOG = LoggerFactory.getLogger(Spool.class);
     private static final String FOLDER = "generation-";
     private static final String LOCK = "lock";
-    /** The folders of this process. The lock of a file is no help here: closing any channel to the file gives it up. */
+    /** The folders that this process has open. The file lock cannot guard those: closing any channel to the file releases it. */
     private static final Set<Path> HELD = ConcurrentHashMap.newKeySet();
 
     private final Path folder;
@@ -75,7 +71,7 @@ public final class Spool implements AutoCloseable {
     /**
      * Opens the spool in a folder, which is made if it is missing.
      *
-     * @throws Obstacle if another process has it, with its id, or if the folder cannot be used
+     * @throws Obstacle if another process has the folder, or it cannot be used
      */
     public static Spool open(Path folder, SpoolLimits limits) {
         try {
@@ -96,7 +92,7 @@ public final class Spool implements AutoCloseable {
         }
     }
 
-    /** What is not done any more once it is closed is done, or given up, when the spool is opened the next time. */
+    /** Drops a task after the spool is closed. The next {@link #open} makes up for it, or gives the generation up. */
     private void later(Runnable task) {
         try {
             housekeeping.execute(task);
@@ -170,12 +166,12 @@ public final class Spool implements AutoCloseable {
         }
     }
 
-    /** What was damaged or unfinished when it was opened, and given up; for people. */
+    /** Describes the damaged or unfinished data that was dropped when the spool was opened. */
     public List<String> findings() {
         return List.copyOf(findings);
     }
 
-    /** What is to be continued; null if nothing is there. */
+    /** The generation to continue; null if there is none. */
     public @Nullable Generation current() {
         return current;
     }
@@ -190,7 +186,7 @@ public final class Spool implements AutoCloseable {
         return shared.space().limit();
     }
 
-    /** Whether it is worth while to receive again after it was full: an eighth of it is free. */
+    /** Whether a spool that was full should receive again: an eighth of it is free. */
     public boolean hasRoom() {
         return shared.space().hasRoom();
     }
@@ -227,7 +223,7 @@ public final class Spool implements AutoCloseable {
         generation.discard(why);
     }
 
-    /** Ends what is under way on the disk, and lets another process have it. Readers are told that it was closed. */
+    /** Finishes the background tasks, and releases the folder. Readers get an exception. */
     @Override
     public void close() {
         housekeeping.shutdown();

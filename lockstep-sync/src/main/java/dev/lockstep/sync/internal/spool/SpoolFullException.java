@@ -2,7 +2,7 @@ package dev.lockstep.sync.internal.spool;
 
 import java.io.IOException;
 
-/** Tells that a spool has no room left within the limit that it was given. Nothing of the bytes at hand was kept. */
+/** A spool has reached its limit. It kept none of the offered bytes. */
 public final class SpoolFullException extends IOException {
 
     SpoolFullException(long wanted, long used, long limit) {

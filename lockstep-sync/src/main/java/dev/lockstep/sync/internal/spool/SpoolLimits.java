@@ -4,7 +4,7 @@ package dev.lockstep.sync.internal.spool;
  * The limits of a spool.
  *
  * @param bytes of all its files together, at most; snapshot and stream share them
- * @param segmentBytes after how many bytes a new file of the stream is begun; room is given back file by file
+ * @param segmentBytes after how many bytes a new file of the stream is begun; space is freed file by file
  */
 public record SpoolLimits(long bytes, int segmentBytes) {
 

@@ -17,9 +17,9 @@ import java.util.zip.CRC32C;
  * The record that a generation of a spool keeps beside its bytes. Immutable; replaced as a whole on the disk.
  *
  * @param origin where its stream begins, and of which position its snapshot is
- * @param snapshot how many bytes the snapshot has; {@link #ARRIVING}, or {@link #NONE} if the stream began without one or
- *     the snapshot is not needed any more
- * @param id like no other: which snapshot this is
+ * @param snapshot how many bytes the snapshot has; {@link #ARRIVING}, or {@link #NONE} if the stream began without one or the
+ *     snapshot is not needed any more
+ * @param id a random id of the snapshot
  * @param lineage the histories that its stream is part of, in their order
  */
 public record SpoolRecord(StreamStart origin, long snapshot, String id, List<Epoch> lineage) {
@@ -31,7 +31,7 @@ public record SpoolRecord(StreamStart origin, long snapshot, String id, List<Epo
     private static final String FILE = "record";
     private static final String FORMAT = "lockstep-spool 1";
 
-    /** From this offset on the stream goes by this history. */
+    /** From this offset on, the stream belongs to this history. */
     record Epoch(String history, long from) {}
 
     public SpoolRecord {
@@ -66,7 +66,7 @@ public record SpoolRecord(StreamStart origin, long snapshot, String id, List<Epo
         return history;
     }
 
-    /** Whether a position lies on the way that the stream has taken, as far as {@code end}. */
+    /** Whether the stream passes through a position, at or before {@code end}. */
     boolean contains(String history, long offset, long end) {
         for (int i = 0; i < lineage.size(); i++) {
             long until = i + 1 < lineage.size() ? lineage.get(i + 1).from() : end;
@@ -79,7 +79,7 @@ public record SpoolRecord(StreamStart origin, long snapshot, String id, List<Epo
         return false;
     }
 
-    /** Writes it beside the old one, makes sure that it is on the disk, and puts it in the old one's place. */
+    /** Writes a temporary file, syncs it to disk, and renames it over the old record. */
     void write(Path folder) throws IOException {
         StringBuilder text = new StringBuilder();
         text.append(FORMAT).append('\n');
@@ -107,11 +107,11 @@ public record SpoolRecord(StreamStart origin, long snapshot, String id, List<Epo
         }
         Files.move(draft, folder.resolve(FILE), StandardCopyOption.ATOMIC_MOVE, StandardCopyOption.REPLACE_EXISTING);
         try (FileChannel directory = FileChannel.open(folder, StandardOpenOption.READ)) {
-            directory.force(true); // the name too
+            directory.force(true); // makes the rename durable
         }
     }
 
-    /** Reads the one in a folder; throws if there is none, or if it is not as it was written. */
+    /** Reads the record in a folder; throws if it is missing or damaged. */
     public static SpoolRecord read(Path folder) throws IOException {
         Path file = folder.resolve(FILE);
         String text = Files.readString(file, StandardCharsets.US_ASCII);

@@ -2,7 +2,7 @@ package dev.lockstep.sync.internal.spool;
 
 import java.util.concurrent.atomic.AtomicLong;
 
-/** The room that the files of one spool share. Thread-safe. */
+/** The disk space that the files of one spool share. Thread-safe. */
 final class SpoolSpace {
 
     private final long limit;

@@ -13,14 +13,14 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** A replication stream in files, as far as it is kept: appended at its end, read anywhere, let go of at its beginning. */
+/** A replication stream in files: appended at its end, read anywhere, and released from its beginning. */
 final class StreamLog implements StreamBytes {
-    /* One thread appends, any thread reads or releases. Bytes are written to the file at once and never fsynced: what has
-     * been written survives the death of the process, which is what happens. If the machine dies, the checksums tell how
-     * far the file is sound, and the source is asked for the rest once more.
+    /* One thread appends, and any thread reads or releases. Bytes are written at once and never fsynced. So they survive the death
+     * of the process, which is the usual failure. If the machine dies, the checksums show how much is intact, and the source is
+     * asked for the rest again.
      *
-     * The end is published after the write, so readers see sound blocks only. Only the last file can end in the middle of
-     * a block; it is checked as a whole when the log is opened. The others are checked where they are read. */
+     * The end is published after the write, so readers see complete blocks only. Only the last file can end in the middle of a
+     * block; it is checked as a whole when the log is opened. The others are checked where they are read. */
 
     private final Path folder;
     private final int segmentBytes;
@@ -48,7 +48,7 @@ final class StreamLog implements StreamBytes {
         this.space = space;
     }
 
-    /** An empty one, whose first byte will be the one behind this offset. */
+    /** Creates an empty log, whose first byte will be the one after this offset. */
     static StreamLog begin(Path folder, long offset, int segmentBytes, SpoolSpace space) throws IOException {
         StreamLog log = new StreamLog(folder, segmentBytes, space);
         log.segments.add(new StreamSegment(folder, offset));
@@ -58,7 +58,7 @@ final class StreamLog implements StreamBytes {
         return log;
     }
 
-    /** What is sound of the one in this folder. */
+    /** Opens the undamaged part of the log in this folder. */
     static StreamLog reopen(Path folder, int segmentBytes, SpoolSpace space) throws IOException {
         StreamLog log = new StreamLog(folder, segmentBytes, space);
         List<Long> starts;
@@ -86,17 +86,17 @@ final class StreamLog implements StreamBytes {
         return log;
     }
 
-    /** The offset that it begins at: the first byte is the one behind it. */
+    /** The offset before its first byte. */
     long start() {
         return start;
     }
 
-    /** The offset that it ends at: where the source has to go on. */
+    /** The offset from which the source must continue. */
     long end() {
         return end;
     }
 
-    /** What was damaged when it was opened, and given up. */
+    /** The damage that was found and cut off when it was opened. */
     List<String> findings() {
         return List.copyOf(findings);
     }
@@ -106,7 +106,7 @@ final class StreamLog implements StreamBytes {
     }
 
     /**
-     * Takes these bytes. If it throws, it may have taken some: {@link #end} tells.
+     * Appends these bytes. If it throws, it may have appended some: {@link #end} says how many.
      *
      * @throws SpoolFullException if there is no room left within the limit
      */
@@ -184,7 +184,7 @@ final class StreamLog implements StreamBytes {
         }
     }
 
-    /** Waits until the byte behind an offset is there. */
+    /** Waits until the byte after an offset has arrived. */
     private synchronized boolean arrived(long offset, long waitNanos) throws IOException, InterruptedException {
         if (offset > end) {
             throw new IOException("The stream is known up to offset " + end + ", and was to be read from " + offset);
@@ -227,7 +227,7 @@ final class StreamLog implements StreamBytes {
             String damage = at.advance(next);
             if (damage != null) {
                 throw new IOException(at.segment.file + " is damaged at offset " + next + ": " + damage
-                        + ". The source has to send the rest again: remove the spool and start a" + " new full copy");
+                        + ". The source has to send the rest again: remove the spool and start a new full copy");
             }
             next += at.length();
         } while (!at.has(offset));
@@ -250,7 +250,7 @@ final class StreamLog implements StreamBytes {
         }
     }
 
-    /** Nobody will read what is before this offset: removes the files that hold nothing else. */
+    /** Removes the files that hold only bytes before this offset. */
     void release(long offset) throws IOException {
         List<StreamSegment> gone = new ArrayList<>();
         synchronized (this) {
@@ -278,7 +278,6 @@ final class StreamLog implements StreamBytes {
         }
     }
 
-    /** Removes the files. */
     void delete() throws IOException {
         close();
         List<StreamSegment> gone;

@@ -11,14 +11,14 @@ import java.util.Arrays;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
-/** One file of a {@link StreamLog}: checksummed blocks of a stream, from an offset on. One thread appends, any may look. */
+/** One file of a {@link StreamLog}: checksummed blocks of a stream, from an offset on. One thread appends, any may read. */
 final class StreamSegment {
-    /* A block is its length (4 bytes), a checksum (4 bytes, CRC-32C of offset, length and content) and its content. The
-     * checksum knows the offset, so that a block that has survived in the wrong place is none. */
+    /* A block is its length (4 bytes), a checksum (4 bytes, CRC-32C of offset, length and content) and its content. The checksum
+     * includes the offset, so that a stale block at another place is not accepted. */
 
     static final int BLOCK_HEAD = 8;
     static final int MAX_BLOCK = 64 << 10;
-    /** How many bytes of the file lie between two places that are remembered. */
+    /** The distance in bytes between two entries of {@link #places}. */
     private static final int STRIDE = 256 << 10;
 
     private static final String PREFIX = "stream-";
@@ -46,7 +46,7 @@ final class StreamSegment {
         remember(start, 0);
     }
 
-    /** One that is there already and that another one follows at {@code end}. */
+    /** An existing segment that another one follows at {@code end}. */
     static StreamSegment followed(Path folder, long start, long end) throws IOException {
         StreamSegment segment = new StreamSegment(folder, start);
         segment.end = end;
@@ -54,7 +54,7 @@ final class StreamSegment {
         return segment;
     }
 
-    /** The offset at which the segment in such a file begins; -1 if it is none. */
+    /** The offset at which the segment in such a file begins; -1 for any other file. */
     static long startOf(Path file) {
         String name = file.getFileName().toString();
         String digits = name.startsWith(PREFIX) && name.endsWith(SUFFIX)
@@ -73,14 +73,14 @@ final class StreamSegment {
     }
 
     /**
-     * Reads what is there from the beginning, and cuts off what follows the last sound block.
+     * Reads what is there from the beginning, and cuts off what follows the last intact block.
      *
-     * @return what was found and cut off; null if all was sound
+     * @return what was found and cut off; null if all was intact
      */
     @Nullable
     String recover() throws IOException {
         long there = Files.size(file);
-        size = there; // so that all of it is looked at
+        size = there; // so that the reader checks the whole file
         SegmentReader reader = new SegmentReader(this);
         String finding = null;
         try {
@@ -139,7 +139,7 @@ final class StreamSegment {
         end = offset + length;
     }
 
-    /** A block of which a part was written is no block, but it takes room, and on a full disk room is what is missing. */
+    /** Truncates a partly written block, which would waste space on a full disk. */
     private static void cutBack(FileChannel channel, long place, IOException why) {
         try {
             channel.truncate(place);
@@ -182,7 +182,6 @@ final class StreamSegment {
         return new long[] {places[i], places[i + 1]};
     }
 
-    /** Nothing is appended any more. */
     void close() throws IOException {
         if (writing != null) {
             writing.close();

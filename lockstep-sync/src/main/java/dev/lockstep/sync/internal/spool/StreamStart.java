@@ -1,10 +1,10 @@
 package dev.lockstep.sync.internal.spool;
 
 /**
- * A place in a replication stream at which it can be taken up: between two units.
+ * A position between two units, at which a replication stream can be resumed.
  *
  * @param history the replication id
- * @param offset bytes of the stream that lie before it
- * @param database the one that is selected there. The stream tells of a change only, and nothing when it is continued.
+ * @param offset the replication offset
+ * @param database the one that is selected there. The stream has a SELECT only for a change, and none when it resumes.
  */
 public record StreamStart(String history, long offset, int database) {}

@@ -1,7 +1,7 @@
 /**
  * Keeps what has arrived and is not applied yet, in files.
  *
- * <p>Knows of room and of damage, not what the bytes mean.
+ * <p>Knows about disk space and damage, but not what the bytes mean.
  */
 @NullMarked
 package dev.lockstep.sync.internal.spool;

@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.trouble;
 
-/** A command that had another effect on the target than at the source: the copy is not equal, and has to be made anew. */
+/** The target no longer equals the source, and only a new full copy can repair that. */
 public final class Divergence extends RuntimeException {
 
     public Divergence(String what) {

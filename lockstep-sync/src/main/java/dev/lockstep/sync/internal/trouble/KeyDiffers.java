@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.trouble;
 
-/** Thrown when a key of the target is not what it was at the source, and a command cannot do there what it did here. */
+/** A key of the target differs from the source's, so a command cannot have the effect that it had at the source. */
 public final class KeyDiffers extends RuntimeException {
 
     public KeyDiffers(String what) {

@@ -3,8 +3,8 @@ package dev.lockstep.sync.internal.trouble;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Something that ends a copy until a person has done something about it: what was seen, what was expected, what to do next. Users see it
- * as a {@code SyncException}.
+ * Ends a copy until an operator has removed the cause. The message says what was seen, what was expected and what to do next. Users
+ * see it as a {@code SyncException}.
  */
 public final class Obstacle extends RuntimeException {
 

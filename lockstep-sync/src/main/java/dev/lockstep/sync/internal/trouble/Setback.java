@@ -3,20 +3,20 @@ package dev.lockstep.sync.internal.trouble;
 import dev.lockstep.topology.internal.Causes;
 import java.util.concurrent.ExecutionException;
 
-/** Something that time may mend, such as a failover: what is under way ends, and is begun again from the target's word. */
+/** A failure that may pass, such as a failover: the work in progress ends, and resumes from the target's records. */
 public final class Setback extends Exception {
 
     public Setback(String why) {
         super(why);
     }
 
-    /** Of what went wrong elsewhere. */
+    /** Reports the failure of a future. */
     public static Setback of(ExecutionException failure) {
         Throwable cause = failure.getCause();
         return new Setback(causes(cause == null ? failure : cause));
     }
 
-    /** What an exception and its causes say, for people. */
+    /** Joins the messages of an exception and its causes. */
     public static String causes(Throwable e) {
         StringBuilder text = new StringBuilder();
         for (Throwable cause : Causes.of(e)) {

@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.trouble;
 
-/** Slots of the source that went a way which the copy cannot follow: all is copied anew when they are at rest. */
+/** The source moved slots in a way that the copy cannot follow. A new full copy begins when no slot is moving. */
 public final class SourceMoved extends RuntimeException {
 
     public SourceMoved(String why) {

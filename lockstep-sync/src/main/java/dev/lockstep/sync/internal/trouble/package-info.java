@@ -1,5 +1,5 @@
 /**
- * The troubles of a copy, by who mends them: time, the copy of a single key, a new full copy, or a person.
+ * The exceptions of a copy, by their remedy: a retry, the repair of one key, a new full copy, or an operator.
  *
  * <p>Knows nothing else.
  */

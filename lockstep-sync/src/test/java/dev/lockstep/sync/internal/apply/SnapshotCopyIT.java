@@ -27,13 +27,13 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** A snapshot carried over by a connection that others use as well. */
+/** A snapshot copied by a connection that others use as well. */
 class SnapshotCopyIT {
 
     private static final Duration PATIENCE = Duration.ofSeconds(60);
     private static final Throttle UNLIMITED =
             new Throttle(new RateLimit(0, System::nanoTime), new RateLimit(0, System::nanoTime));
-    /** As many keys as lie between two marks, with the large one: a mark is the last thing that happens. */
+    /** As many keys as there are between two marks, with the large one: a mark is the last thing that happens. */
     private static final int SMALL_KEYS = SnapshotCopy.KEYS_PER_MARK - 1;
 
     private final EventLoopGroup loops = LinkOpener.loops("snapshot-copy", 1);

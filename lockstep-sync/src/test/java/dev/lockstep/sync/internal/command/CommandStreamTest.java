@@ -20,7 +20,7 @@ class CommandStreamTest {
 
     private static final long START = 1000;
 
-    /** A stream of which more is there each time that somebody waits for it. */
+    /** A stream that grows each time that the reader waits for it. */
     private static final class Arriving implements StreamBytes {
         private final byte[] bytes;
         private final int[] arrivals;

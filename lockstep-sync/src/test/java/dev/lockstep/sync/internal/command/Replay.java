@@ -13,8 +13,8 @@ import java.util.function.IntUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A stream's commands carried out on a target, as their effects say, step by step and with nothing that guards against
- * crashes. Every reply has to be as expected.
+ * A stream's commands executed on a target, as their effects say, step by step and with nothing that guards against crashes. Every
+ * reply has to be as expected.
  */
 final class Replay implements AutoCloseable {
 

@@ -18,8 +18,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /**
- * The proof of the table: what clients did to a source, as the source tells it to its replicas, and carried out as the table
- * says, makes a target equal; and on the way there is no reply that the table takes for a divergence.
+ * The proof of the table: a source's replication stream, applied as the table says, makes a target equal, and no
+ * reply counts as a divergence.
  */
 @Tag("long")
 class ReplicationStreamIT {
@@ -114,7 +114,7 @@ class ReplicationStreamIT {
                 StreamTap tap = new StreamTap(source.primary().port());
                 ClientCommands clients = new ClientCommands(source.primary().port())) {
             replay.grace = 3_600_000;
-            // A payload may hold the expiry of fields, which only whoever decodes it could shift.
+            // A payload may hold the expiry of fields, which only a decoder could shift.
             clients.run(ClientCommands.ONE_DATABASE.replace("ED h r", "ED b r"));
 
             replay(tap, source, replay);

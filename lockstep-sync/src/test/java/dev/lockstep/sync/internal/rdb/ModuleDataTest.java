@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** What modules keep in a snapshot beside the keys is read over, and told. */
+/** What modules keep in a snapshot beside the keys is skipped and reported. */
 class ModuleDataTest {
 
     private static RdbSplitter splitter(byte[] snapshot) {

@@ -31,7 +31,7 @@ final class Raw {
         return send(redis, new ValueOutput<>(ByteArrayCodec.INSTANCE), words);
     }
 
-    /** A reply of any shape, for people and for comparing. */
+    /** A reply of any shape, as text for the user and for comparing. */
     static String text(RedisCommands<byte[], byte[]> redis, Object... words) {
         return text(send(redis, new NestedMultiOutput<>(ByteArrayCodec.INSTANCE), words));
     }

@@ -2,7 +2,7 @@ package dev.lockstep.sync.internal.rdb;
 
 import java.util.Random;
 
-/** Values of every type as they stand in snapshots, made by hand: as many elements and bytes as wanted. */
+/** Values of every type as they are in snapshots, made by hand: as many elements and bytes as wanted. */
 final class RdbSamples {
 
     private final Random random;

@@ -38,7 +38,7 @@ import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 
-/** One connection to a real server: who may make it, what comes back on it, and how it ends. */
+/** One connection to a real server: which users may open it, what comes back on it, and how it ends. */
 @SuppressWarnings("deprecation") // users have such providers of credentials
 class LinkIT {
 

@@ -15,7 +15,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
-/** What a link makes of somebody who answers as no server would. */
+/** How a link handles a peer that answers as no server would. */
 class LinkTest {
 
     private final EventLoopGroup loops = LinkOpener.loops("link", 1);
@@ -53,7 +53,7 @@ class LinkTest {
             assertThatThrownBy(() -> link.call(Words.of("PING")).join())
                     .hasMessageContaining("No answer from " + peer.address())
                     .hasMessageContaining("in RESP2");
-            Received.until("the loss", () -> !lost.isEmpty()); // told after the calls have been
+            Received.until("the loss", () -> !lost.isEmpty()); // reported after the calls have failed
             assertThat(lost).singleElement().asString().contains("in RESP2");
         }
     }

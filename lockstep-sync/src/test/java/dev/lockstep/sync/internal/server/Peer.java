@@ -12,7 +12,7 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.UnaryOperator;
 
-/** Somebody who answers as a server might, or never would: what it says to each command is given. */
+/** A fake server that gives a scripted answer to each command. */
 public final class Peer implements AutoCloseable {
 
     public final List<String> heard = new CopyOnWriteArrayList<>();

@@ -30,7 +30,7 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
-/** A source that receives from real servers, its spool, and all that it has told. */
+/** A source that receives from real servers, its spool, and all its events. */
 public final class Received implements AutoCloseable, SourceListener {
 
     static final SpoolLimits LARGE = SpoolLimits.of(1 << 30);

@@ -16,7 +16,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What a spool holds, what it finds of that when it is opened again, and who may have it. */
+/** What a spool holds, what it finds of that when it is opened again, and which process may use it. */
 class SpoolTest {
 
     private static final String OLD = "a".repeat(40);
