@@ -1,19 +1,19 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.command.Words;
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.outlet.Canaries;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.LeaseKeeper;
-import dev.lockstep.sync.internal.outlet.Outlets;
-import dev.lockstep.sync.internal.outlet.Replicated;
+import dev.lockstep.sync.internal.outlet.ReplicaWait;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.source.SourcePause;
-import dev.lockstep.sync.internal.trouble.Divergence;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.DivergenceException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.KeySlot;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -66,7 +66,7 @@ final class CutOverRun {
         told.accept("The target holds all that was acknowledged. Comparing ...");
         long setbacks = lanes.setbacks();
         boolean equal = proof.holds();
-        List<SourcePause.Stand> stands = pause.checkNow();
+        List<SourcePause.PausedAt> stands = pause.checkNow();
         throwFailure();
         checkUndisturbed(setbacks);
         if (!equal) {
@@ -88,9 +88,9 @@ final class CutOverRun {
 
     /** Waits for the target's replicas, so that a failover from now on loses nothing. */
     private void awaitReplicas() throws InterruptedException {
-        try (Outlets outlets = context.connect()) {
-            Replicated.by(outlets, context).await(context::now);
-        } catch (Setback e) {
+        try (TargetNodes primaries = context.connect()) {
+            ReplicaWait.by(primaries, context).await(context::now);
+        } catch (RetryLaterException e) {
             throw new SyncException(
                     "The target holds everything, but a failover there could still lose some of it: " + e.getMessage()
                             + ". The source takes writes again, and the copy is unchanged; try again",
@@ -113,7 +113,7 @@ final class CutOverRun {
         lanes.throwFailure();
     }
 
-    private void drain(SourcePause pause, List<SourcePause.Stand> stands) throws InterruptedException {
+    private void drain(SourcePause pause, List<SourcePause.PausedAt> stands) throws InterruptedException {
         long since = context.now();
         for (String missing = missing(stands); missing != null; missing = missing(stands)) {
             pause.check();
@@ -128,9 +128,9 @@ final class CutOverRun {
     }
 
     /** What the target lacks, as text for the user; null if it has everything. */
-    private @Nullable String missing(List<SourcePause.Stand> stands) {
+    private @Nullable String missing(List<SourcePause.PausedAt> stands) {
         List<SyncProgress.Lane> now = lanes.progress();
-        for (SourcePause.Stand stand : stands) {
+        for (SourcePause.PausedAt stand : stands) {
             SyncProgress.Lane lane = now.stream()
                     .filter(each -> each.shard().equals(stand.shard()))
                     .findFirst()
@@ -146,14 +146,14 @@ final class CutOverRun {
         return null;
     }
 
-    private void removeOwnKeys(SourcePause pause, List<SourcePause.Stand> stands, Proof proof)
+    private void removeOwnKeys(SourcePause pause, List<SourcePause.PausedAt> stands, Proof proof)
             throws InterruptedException {
         for (int attempt = 1; ; attempt++) {
             pause.check();
             try {
                 removeOnce(stands, proof);
                 return;
-            } catch (Setback e) {
+            } catch (RetryLaterException e) {
                 if (attempt == ATTEMPTS) {
                     throw new SyncException(
                             "The target holds everything, but its keys " + OwnKeys.PREFIX
@@ -165,40 +165,41 @@ final class CutOverRun {
         }
     }
 
-    private void removeOnce(List<SourcePause.Stand> stands, Proof proof) throws Setback, InterruptedException {
-        try (Outlets outlets = context.connect()) {
-            Replicated replicated = Replicated.by(outlets, context);
-            Replies records = outlets.records().replies();
+    private void removeOnce(List<SourcePause.PausedAt> stands, Proof proof)
+            throws RetryLaterException, InterruptedException {
+        try (TargetNodes primaries = context.connect()) {
+            ReplicaWait replicated = ReplicaWait.by(primaries, context);
+            Replies records = primaries.records().replies();
             if (!forgotten) {
-                checkRemembered(stands, outlets, records);
+                checkRemembered(stands, primaries, records);
             } else if (!proof.holds()) { // the canaries, which would show a flush of the target, may be gone
                 throw emptied();
             }
             forgotten = true;
-            records.ask(Words.of("DEL", OwnKeys.RECORDS));
+            records.ask(CommandWords.of("DEL", OwnKeys.RECORDS));
             replicated.await(context::now);
-            removeOthers(outlets, records);
+            removeOthers(primaries, records);
             keeper.rest(); // or it would take the missing lease for a loss
-            records.ask(Words.of("DEL", OwnKeys.OWNER, OwnKeys.EPOCH));
+            records.ask(CommandWords.of("DEL", OwnKeys.OWNER, OwnKeys.EPOCH));
             replicated.await(context::now);
         }
     }
 
     /** Whether the target is the one that was copied to, and has lost nothing since. */
-    private void checkRemembered(List<SourcePause.Stand> stands, Outlets outlets, Replies records)
-            throws Setback, InterruptedException {
+    private void checkRemembered(List<SourcePause.PausedAt> stands, TargetNodes primaries, Replies records)
+            throws RetryLaterException, InterruptedException {
         Map<Integer, ShardRecord> remembered = new HashMap<>();
         TargetStore.memory(records).lanes().forEach(record -> remembered.put(record.lane(), record));
-        for (SourcePause.Stand stand : stands) {
+        for (SourcePause.PausedAt stand : stands) {
             ShardRecord record = remembered.get(lanes.numberOf(stand.shard()));
             if (record == null || record.phase() != ShardRecord.Phase.LIVE) {
                 throw emptied();
             }
             try {
-                if (!new Canaries(outlets, record).check().equals(record)) {
+                if (!new Canaries(primaries, record).check().equals(record)) {
                     throw emptied(); // of its latest writes
                 }
-            } catch (Divergence e) {
+            } catch (DivergenceException e) {
                 throw emptied();
             }
         }
@@ -211,16 +212,17 @@ final class CutOverRun {
     }
 
     /** Removes all own keys except the records, the lease and the epoch. Temporary keys do not outlast their transaction. */
-    private void removeOthers(Outlets outlets, Replies records) throws Setback, InterruptedException {
+    private void removeOthers(TargetNodes primaries, Replies records) throws RetryLaterException, InterruptedException {
         List<CompletableFuture<Reply>> gone = new ArrayList<>();
-        gone.add(records.send(Words.of("UNLINK", OwnKeys.DOUBTS)));
-        for (int slot = 0; slot < (outlets.isSharded() ? KeySlot.COUNT : 1); slot++) {
-            gone.add(outlets.of(slot)
+        gone.add(records.send(CommandWords.of("UNLINK", OwnKeys.DOUBTS)));
+        for (int slot = 0; slot < (primaries.isSharded() ? KeySlot.COUNT : 1); slot++) {
+            gone.add(primaries
+                    .of(slot)
                     .replies()
-                    .send(Words.of("UNLINK", OwnKeys.checkpoints(slot), OwnKeys.waitMarker(slot))));
+                    .send(CommandWords.of("UNLINK", OwnKeys.checkpoints(slot), OwnKeys.waitMarker(slot))));
         }
         for (CompletableFuture<Reply> each : gone) {
-            records.await(each, Words.of("UNLINK"));
+            records.await(each, CommandWords.of("UNLINK"));
         }
     }
 }

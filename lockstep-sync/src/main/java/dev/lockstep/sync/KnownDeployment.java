@@ -3,11 +3,11 @@ package dev.lockstep.sync;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.custody.ShardNumbers;
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.outlet.CopyMemory;
+import dev.lockstep.sync.internal.outlet.CopyRecord;
 import dev.lockstep.sync.internal.outlet.DeploymentIdentity;
-import dev.lockstep.sync.internal.server.Probe;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.server.ServerProbe;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
@@ -24,19 +24,20 @@ import org.slf4j.LoggerFactory;
  * @param histories of its primaries, and those that they continue
  * @param memory its record of a copy into it
  */
-record KnownDeployment(DeploymentIdentity identity, Set<String> histories, CopyMemory memory) {
+record KnownDeployment(DeploymentIdentity identity, Set<String> histories, CopyRecord memory) {
 
     private static final Logger LOG = LoggerFactory.getLogger(KnownDeployment.class);
 
     static KnownDeployment look(Deployment deployment, Topology topology, EventLoopGroup loops)
-            throws Setback, InterruptedException {
+            throws RetryLaterException, InterruptedException {
         Set<String> histories = new HashSet<>();
         topology.shards().forEach(shard -> histories.addAll(ShardNumbers.histories(shard)));
         Shard first = topology.shards().get(0);
         if (first.primary() == null) {
-            throw new Setback("shard " + first.name() + " has no primary");
+            throw new RetryLaterException("shard " + first.name() + " has no primary");
         }
-        try (Probe probe = Probe.open(deployment, loops, first.primary().address())) {
+        try (ServerProbe probe =
+                ServerProbe.open(deployment, loops, first.primary().address())) {
             Reply records = probe.ask("HGETALL", OwnKeys.RECORDS);
             if (records instanceof Reply.Failure refusal) {
                 LOG.warn(
@@ -49,7 +50,7 @@ record KnownDeployment(DeploymentIdentity identity, Set<String> histories, CopyM
             return new KnownDeployment(
                     DeploymentIdentity.of(deployment, topology, nodes == null ? "" : nodes),
                     histories,
-                    CopyMemory.of(records));
+                    CopyRecord.of(records));
         }
     }
 
@@ -57,7 +58,7 @@ record KnownDeployment(DeploymentIdentity identity, Set<String> histories, CopyM
      * Whether a copy came from this deployment: its history continues here, or one of its servers remains. A copy that names no
      * source counts too.
      */
-    boolean isSourceOf(CopyMemory copy) {
+    boolean isSourceOf(CopyRecord copy) {
         DeploymentIdentity from = copy.source();
         return copy.continues(histories) || from == null || from.isSame(identity);
     }

@@ -1,6 +1,6 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.command.Words;
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import java.util.ArrayList;
@@ -15,15 +15,15 @@ final class NeededRights {
     private static final int FEW = 5;
 
     /** These read single keys at the source. A copy works without them, but needs a new full copy more often. */
-    private static final List<Words> SINGLE_KEYS = List.of(
-            Words.of("DUMP", "key"),
-            Words.of("PEXPIRETIME", "key"),
-            Words.of("MEMORY", "USAGE", "key"),
-            Words.of("HMGET", "key", "field"),
-            Words.of("COMMAND", "INFO", "get"),
-            Words.of("COMMAND", "GETKEYS", "get", "key"),
-            Words.of("MULTI"),
-            Words.of("EXEC"));
+    private static final List<CommandWords> SINGLE_KEYS = List.of(
+            CommandWords.of("DUMP", "key"),
+            CommandWords.of("PEXPIRETIME", "key"),
+            CommandWords.of("MEMORY", "USAGE", "key"),
+            CommandWords.of("HMGET", "key", "field"),
+            CommandWords.of("COMMAND", "INFO", "get"),
+            CommandWords.of("COMMAND", "GETKEYS", "get", "key"),
+            CommandWords.of("MULTI"),
+            CommandWords.of("EXEC"));
 
     /** One at least of each command that is sent to replicas and has keys. */
     static final String WRITES = """
@@ -154,14 +154,14 @@ final class NeededRights {
         return others;
     }
 
-    static List<Words> ofSource() {
-        List<Words> needed = new ArrayList<>(List.of(
-                Words.of("PING"),
-                Words.of("INFO"),
-                Words.of("SELECT", "0"),
-                Words.of("HGETALL", OwnKeys.RECORDS),
-                Words.of("REPLCONF", "ACK", "0"),
-                Words.of("PSYNC", "?", "-1")));
+    static List<CommandWords> ofSource() {
+        List<CommandWords> needed = new ArrayList<>(List.of(
+                CommandWords.of("PING"),
+                CommandWords.of("INFO"),
+                CommandWords.of("SELECT", "0"),
+                CommandWords.of("HGETALL", OwnKeys.RECORDS),
+                CommandWords.of("REPLCONF", "ACK", "0"),
+                CommandWords.of("PSYNC", "?", "-1")));
         needed.addAll(SINGLE_KEYS);
         return needed;
     }
@@ -174,40 +174,40 @@ final class NeededRights {
     }
 
     /** @param slot one that the node owns */
-    static List<Words> ofTarget(int slot, boolean sharded, Existing existing) {
+    static List<CommandWords> ofTarget(int slot, boolean sharded, Existing existing) {
         String key = OwnKeys.checkpoints(slot);
-        List<Words> needed = new ArrayList<>(List.of(
-                Words.of("INFO"),
-                Words.of("CLIENT", "LIST"),
-                Words.of("CLIENT", "KILL", "ID", "1"),
-                Words.of("MULTI"),
-                Words.of("EXEC"),
-                Words.of("WAIT", "0", "1"),
-                Words.of("SCAN", "0"),
-                Words.of("GET", key),
-                Words.of("SET", key, "1"),
-                Words.of("INCR", key),
-                Words.of("DEL", key),
-                Words.of("DUMP", key),
-                Words.of("PTTL", key),
-                Words.of("PEXPIRETIME", key),
-                Words.of("HGET", key, "field"),
-                Words.of("HGETALL", key),
-                Words.of("SMEMBERS", key),
-                Words.of("FUNCTION", "LOAD", "code"),
-                Words.of("FUNCTION", "DELETE", "library"),
-                Words.of("FUNCTION", "FLUSH"),
-                Words.of("FUNCTION", "DUMP"),
-                Words.of("FUNCTION", "LIST"),
-                Words.of("FUNCTION", "RESTORE", "payload")));
-        WRITES.lines().map(line -> Words.of(line.split(" ", -1))).forEach(needed::add);
+        List<CommandWords> needed = new ArrayList<>(List.of(
+                CommandWords.of("INFO"),
+                CommandWords.of("CLIENT", "LIST"),
+                CommandWords.of("CLIENT", "KILL", "ID", "1"),
+                CommandWords.of("MULTI"),
+                CommandWords.of("EXEC"),
+                CommandWords.of("WAIT", "0", "1"),
+                CommandWords.of("SCAN", "0"),
+                CommandWords.of("GET", key),
+                CommandWords.of("SET", key, "1"),
+                CommandWords.of("INCR", key),
+                CommandWords.of("DEL", key),
+                CommandWords.of("DUMP", key),
+                CommandWords.of("PTTL", key),
+                CommandWords.of("PEXPIRETIME", key),
+                CommandWords.of("HGET", key, "field"),
+                CommandWords.of("HGETALL", key),
+                CommandWords.of("SMEMBERS", key),
+                CommandWords.of("FUNCTION", "LOAD", "code"),
+                CommandWords.of("FUNCTION", "DELETE", "library"),
+                CommandWords.of("FUNCTION", "FLUSH"),
+                CommandWords.of("FUNCTION", "DUMP"),
+                CommandWords.of("FUNCTION", "LIST"),
+                CommandWords.of("FUNCTION", "RESTORE", "payload")));
+        WRITES.lines().map(line -> CommandWords.of(line.split(" ", -1))).forEach(needed::add);
         if (sharded) {
-            needed.add(Words.of("CLUSTER", "NODES"));
+            needed.add(CommandWords.of("CLUSTER", "NODES"));
         } else {
-            needed.add(Words.of("SELECT", "0"));
+            needed.add(CommandWords.of("SELECT", "0"));
         }
         if (existing == Existing.WIPE) {
-            needed.add(Words.of("FLUSHALL", "ASYNC"));
+            needed.add(CommandWords.of("FLUSHALL", "ASYNC"));
         }
         return needed;
     }

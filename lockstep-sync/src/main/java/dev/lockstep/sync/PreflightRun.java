@@ -3,12 +3,12 @@ package dev.lockstep.sync;
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.outlet.CopyMemory;
-import dev.lockstep.sync.internal.server.Probe;
+import dev.lockstep.sync.internal.outlet.CopyRecord;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerFacts;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.server.ServerProbe;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
@@ -58,13 +58,13 @@ final class PreflightRun {
         try {
             List<ServerFacts> sources = new ArrayList<>();
             for (NodeAddress node : primaries(from)) {
-                try (Probe probe = Probe.open(settings.source(), loops, node)) {
+                try (ServerProbe probe = ServerProbe.open(settings.source(), loops, node)) {
                     sources.add(probe.briefly());
                 }
             }
             List<ServerFacts> targets = new ArrayList<>();
             for (NodeAddress node : primaries(to)) {
-                try (Probe probe = Probe.open(settings.target(), loops, node)) {
+                try (ServerProbe probe = ServerProbe.open(settings.target(), loops, node)) {
                     targets.add(probe.briefly("databases"));
                 }
             }
@@ -80,7 +80,7 @@ final class PreflightRun {
                 }
                 LOG.warn("{}", finding);
             }
-        } catch (Setback e) {
+        } catch (RetryLaterException e) {
             // The copy itself retries, and reports a lasting failure.
             LOG.info("A check before the copy failed: {}", e.getMessage());
         }
@@ -93,7 +93,7 @@ final class PreflightRun {
             List<NodeAddress> primaries = primaries(from);
             List<ServerFacts> sources = new ArrayList<>();
             for (NodeAddress node : primaries) {
-                try (Probe probe = Probe.open(settings.source(), loops, node)) {
+                try (ServerProbe probe = ServerProbe.open(settings.source(), loops, node)) {
                     sources.add(probe.thoroughly(NeededRights.ofSource(), wallClock, OF_SOURCE));
                 }
             }
@@ -103,10 +103,10 @@ final class PreflightRun {
             DeploymentFacts.Held held = DeploymentFacts.Held.NOTHING;
             String owner = null;
             for (NodeAddress node : primaries(to)) {
-                try (Probe probe = Probe.open(settings.target(), loops, node)) {
+                try (ServerProbe probe = ServerProbe.open(settings.target(), loops, node)) {
                     if (targets.isEmpty()) {
                         owner = probe.text("GET", OwnKeys.OWNER);
-                        held = held(probe, here.isSourceOf(there.memory()) ? there.memory() : CopyMemory.NOTHING);
+                        held = held(probe, here.isSourceOf(there.memory()) ? there.memory() : CopyRecord.NOTHING);
                     }
                     targets.add(probe.thoroughly(
                             NeededRights.ofTarget(slotOf(to, node), isSharded(), settings.existing()),
@@ -134,7 +134,7 @@ final class PreflightRun {
             }
             findings.addAll(spool(sources));
             return new Preflight(findings);
-        } catch (Setback e) {
+        } catch (RetryLaterException e) {
             throw new SyncException("A check failed: " + e.getMessage() + ". Try again", e);
         }
     }
@@ -164,7 +164,7 @@ final class PreflightRun {
                 throw new SyncException(circle);
             }
             return here;
-        } catch (Setback e) {
+        } catch (RetryLaterException e) {
             throw new SyncException("A check before the copy failed: " + e.getMessage() + ". Start again", e);
         }
     }
@@ -184,12 +184,12 @@ final class PreflightRun {
     }
 
     /** The primaries that own slots, that of the first slot first. */
-    private static List<NodeAddress> primaries(Topology topology) throws Setback {
+    private static List<NodeAddress> primaries(Topology topology) throws RetryLaterException {
         List<NodeAddress> primaries = new ArrayList<>();
         for (Shard shard : topology.shards()) {
             if (!shard.slots().isEmpty()) {
                 if (shard.primary() == null) {
-                    throw new Setback("shard " + shard.name() + " has no primary");
+                    throw new RetryLaterException("shard " + shard.name() + " has no primary");
                 }
                 primaries.add(shard.primary().address());
             }
@@ -207,18 +207,20 @@ final class PreflightRun {
                 .orElse(0);
     }
 
-    private static DeploymentFacts.Held held(Probe probe, CopyMemory memory) throws Setback, InterruptedException {
+    private static DeploymentFacts.Held held(ServerProbe probe, CopyRecord memory)
+            throws RetryLaterException, InterruptedException {
         Reply own = probe.ask(
                 "EXISTS", OwnKeys.RECORDS, OwnKeys.OWNER, OwnKeys.EPOCH, OwnKeys.checkpoints(0), OwnKeys.waitMarker(0));
         return new DeploymentFacts.Held(memory.isBegun(), memory.selection(), Replies.number(own, 0));
     }
 
     /** A primary without a backlog does not count its writes. All its network input then counts as writes. */
-    private long rate(List<NodeAddress> primaries, List<ServerFacts> before) throws Setback, InterruptedException {
+    private long rate(List<NodeAddress> primaries, List<ServerFacts> before)
+            throws RetryLaterException, InterruptedException {
         Thread.sleep(MEASURED_MILLIS);
         long rate = 0;
         for (int i = 0; i < primaries.size(); i++) {
-            try (Probe probe = Probe.open(settings.source(), loops, primaries.get(i))) {
+            try (ServerProbe probe = ServerProbe.open(settings.source(), loops, primaries.get(i))) {
                 ServerFacts now = probe.briefly();
                 long written = now.number("master_repl_offset") - before.get(i).number("master_repl_offset");
                 boolean counts = now.number("repl_backlog_active") == 1;

@@ -5,9 +5,9 @@ import dev.lockstep.sync.internal.custody.ShardNumbers;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
-import dev.lockstep.sync.internal.outlet.Target;
-import dev.lockstep.sync.internal.server.LinkOpener;
-import dev.lockstep.sync.internal.shard.Inlet;
+import dev.lockstep.sync.internal.outlet.TargetTopology;
+import dev.lockstep.sync.internal.server.ServerLinkOpener;
+import dev.lockstep.sync.internal.shard.ShardArrival;
 import dev.lockstep.sync.internal.shard.ShardCopy;
 import dev.lockstep.sync.internal.source.PsyncSource;
 import dev.lockstep.sync.internal.source.SourceNodes;
@@ -15,7 +15,7 @@ import dev.lockstep.sync.internal.source.SourceReader;
 import dev.lockstep.sync.internal.source.SourceSettings;
 import dev.lockstep.sync.internal.spool.Spool;
 import dev.lockstep.sync.internal.spool.SpoolLimits;
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
@@ -40,7 +40,8 @@ final class ShardCopies implements AutoCloseable {
 
     private static final Duration SOURCE_PATIENCE = Duration.ofSeconds(60);
 
-    private record Lane(int number, Shard shard, Inlet inlet, ShardCopy copy, ShardProgress progress, Thread thread) {}
+    private record Lane(
+            int number, Shard shard, ShardArrival arrival, ShardCopy copy, ShardProgress progress, Thread thread) {}
 
     private final SyncSettings settings;
     private final CopyContext context;
@@ -130,7 +131,7 @@ final class ShardCopies implements AutoCloseable {
     /** Removes a lane that has {@link #end ended}. */
     void remove(int number) {
         List<Lane> gone = all.stream().filter(lane -> lane.number() == number).toList();
-        gone.forEach(lane -> lane.inlet().close());
+        gone.forEach(lane -> lane.arrival().close());
         all.removeAll(gone);
         custody.leave(number);
     }
@@ -143,10 +144,10 @@ final class ShardCopies implements AutoCloseable {
     private void begin(int number, Shard shard) {
         ShardProgress progress = new ShardProgress(shard.name(), context::now, settings.listener());
         Spool spool = Spool.open(spool(number), SpoolLimits.of(settings.spoolBytes()));
-        Inlet inlet = new Inlet(
+        ShardArrival arrival = new ShardArrival(
                 spool,
                 listener -> new PsyncSource(
-                        new LinkOpener(settings.source()),
+                        new ServerLinkOpener(settings.source()),
                         loops.next(),
                         nodesOf(shard.name()),
                         spool,
@@ -159,10 +160,10 @@ final class ShardCopies implements AutoCloseable {
         SourceReader reader = new SourceReader(shard.name(), nodes());
         Custody own = custody;
         ShardCopy copy = new ShardCopy(
-                number, inlet, context, progress, reader, sharded ? new ShardCopy.Sharding(own, this::nodes) : null);
+                number, arrival, context, progress, reader, sharded ? new ShardCopy.Sharding(own, this::nodes) : null);
         Thread thread = new Thread(copy, "lockstep-copy-" + number);
         thread.setDaemon(true);
-        all.add(new Lane(number, shard, inlet, copy, progress, thread));
+        all.add(new Lane(number, shard, arrival, copy, progress, thread));
         thread.start();
     }
 
@@ -184,7 +185,7 @@ final class ShardCopies implements AutoCloseable {
 
     /** Connections to the source's primaries, for one thread. */
     SourceNodes nodes() {
-        LinkOpener opener = new LinkOpener(settings.source());
+        ServerLinkOpener opener = new ServerLinkOpener(settings.source());
         return new SourceNodes(
                 source, node -> opener.open(loops, node, "lockstep-source-reader", why -> {}), context.patience());
     }
@@ -192,7 +193,7 @@ final class ShardCopies implements AutoCloseable {
     /**
      * A replica that is in step, else the primary; null if the shard is not known.
      *
-     * @throws Obstacle if no node answers; the message lists them
+     * @throws OperatorNeededException if no node answers; the message lists them
      */
     private @Nullable NodeAddress nodeOf(String name) {
         Shard shard = shard(name);
@@ -205,7 +206,8 @@ final class ShardCopies implements AutoCloseable {
                         .findFirst()
                         .or(() -> Optional.ofNullable(shard.primary()).filter(Node::reachable))
                         .map(Node::address)
-                        .orElseThrow(() -> new Obstacle("no node answers: " + Target.seen(shard)));
+                        .orElseThrow(
+                                () -> new OperatorNeededException("no node answers: " + TargetTopology.seen(shard)));
     }
 
     private @Nullable Shard shard(String name) {
@@ -229,26 +231,26 @@ final class ShardCopies implements AutoCloseable {
 
     private SyncProgress.Lane progress(Lane lane) {
         SyncProgress.Lane now = lane.progress().now();
-        String missing = missing(lane.inlet(), now.phase());
+        String missing = missing(lane.arrival(), now.phase());
         SyncProgress.Lane told = now.trouble().isEmpty() && !missing.isEmpty() ? now.troubled(missing) : now;
         Position written = writtenBy(now.shard());
         if (now.phase() != SyncProgress.Phase.LIVE || written == null) {
             return told;
         }
         // Right after a start no stream has arrived, so only the primary's offset shows the lag.
-        return written.history().equals(lane.inlet().history())
+        return written.history().equals(lane.arrival().history())
                 ? told.written(written.offset())
                 : told.trouble().isEmpty() ? told.troubled("the source has begun another history") : told;
     }
 
     /** Why the data for this phase does not arrive; empty if it does. */
-    private static String missing(Inlet inlet, SyncProgress.Phase phase) {
-        String trouble = inlet.trouble();
+    private static String missing(ShardArrival arrival, SyncProgress.Phase phase) {
+        String trouble = arrival.trouble();
         return switch (phase) {
             case CONNECTING -> trouble;
             case FULL_COPY -> "";
             case CATCH_UP, LIVE ->
-                inlet.isStreaming() ? "" : "no stream from the source" + (trouble.isEmpty() ? "" : ": " + trouble);
+                arrival.isStreaming() ? "" : "no stream from the source" + (trouble.isEmpty() ? "" : ": " + trouble);
         };
     }
 
@@ -323,7 +325,7 @@ final class ShardCopies implements AutoCloseable {
                 lane.thread().interrupt();
             }
         }
-        all.forEach(lane -> lane.inlet().close());
+        all.forEach(lane -> lane.arrival().close());
         if (interrupted) {
             Thread.currentThread().interrupt();
         }

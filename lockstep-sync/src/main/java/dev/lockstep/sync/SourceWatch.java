@@ -3,12 +3,12 @@ package dev.lockstep.sync;
 import dev.lockstep.sync.internal.custody.ShardNumbers;
 import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.outlet.CopyContext;
-import dev.lockstep.sync.internal.outlet.Outlets;
+import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.sync.internal.source.SourceNodes;
-import dev.lockstep.sync.internal.trouble.Setback;
-import dev.lockstep.sync.internal.trouble.SourceMoved;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.trouble.SlotsMovedException;
 import dev.lockstep.topology.Shard;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -50,7 +50,7 @@ final class SourceWatch implements AutoCloseable {
                 Thread.sleep(LOOK_MILLIS);
                 String lost = lanes.custody().lost();
                 if (lost != null) {
-                    beginAnew(lost);
+                    startOver(lost);
                 }
                 joinNew();
                 retire();
@@ -74,7 +74,7 @@ final class SourceWatch implements AutoCloseable {
     private boolean takesSome(Shard shard) throws InterruptedException {
         try (SourceNodes nodes = lanes.nodes()) {
             return !nodes.view(shard.name()).slots().isAtRest();
-        } catch (Setback | SourceMoved e) {
+        } catch (RetryLaterException | SlotsMovedException e) {
             LOG.debug("Source shard {} cannot be asked: {}", shard.name(), e.getMessage());
             return false;
         }
@@ -83,17 +83,17 @@ final class SourceWatch implements AutoCloseable {
     /** Removes the lanes of shards that gave away all their slots and left. */
     private void retire() throws InterruptedException {
         for (int lane : lanes.gone()) {
-            try (Outlets outlets = context.connect()) {
+            try (TargetNodes primaries = context.connect()) {
                 lanes.end(lane);
-                new TargetStore(outlets).forget(lane);
+                new TargetStore(primaries).forget(lane);
                 lanes.remove(lane);
-            } catch (Setback e) {
+            } catch (RetryLaterException e) {
                 LOG.info("Source shard {} is to be forgotten: {}", lane, e.getMessage());
             }
         }
     }
 
-    private void beginAnew(String why) throws InterruptedException {
+    private void startOver(String why) throws InterruptedException {
         LOG.warn("All source shards get a new full copy: {}", why);
         lanes.close();
         lanes.hindered("a new full copy begins, since " + why);
@@ -105,10 +105,10 @@ final class SourceWatch implements AutoCloseable {
     }
 
     private boolean isForgotten() throws InterruptedException {
-        try (Outlets outlets = context.connect()) {
-            new TargetStore(outlets).forgetAll();
+        try (TargetNodes primaries = context.connect()) {
+            new TargetStore(primaries).forgetAll();
             return true;
-        } catch (Setback e) {
+        } catch (RetryLaterException e) {
             LOG.info("What the target remembers is to be forgotten: {}", e.getMessage());
             return false;
         }
@@ -129,7 +129,7 @@ final class SourceWatch implements AutoCloseable {
                 }
             }
             return true;
-        } catch (Setback | SourceMoved e) {
+        } catch (RetryLaterException | SlotsMovedException e) {
             lanes.hindered(String.valueOf(e.getMessage()));
             return false;
         }

@@ -1,12 +1,12 @@
 package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.outlet.CopyContext;
-import dev.lockstep.sync.internal.outlet.CopyMemory;
+import dev.lockstep.sync.internal.outlet.CopyRecord;
 import dev.lockstep.sync.internal.outlet.LeaseKeeper;
 import dev.lockstep.sync.internal.outlet.Ownership;
-import dev.lockstep.sync.internal.server.LinkOpener;
+import dev.lockstep.sync.internal.server.ServerLinkOpener;
 import dev.lockstep.sync.internal.source.SourcePause;
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
 import dev.lockstep.topology.TopologyWatcher;
@@ -20,8 +20,6 @@ import java.util.Map;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 /**
  * Keeps one deployment equal to another: copies all data of the source to the target, and then every change, until it is stopped.
@@ -40,7 +38,6 @@ public final class Sync implements AutoCloseable {
     /* The keeper takes the target's lease for this process, and renews it. Each source shard has a spool, and a thread that copies
      * it. One event loop does nothing but fill the spools. */
 
-    private static final Logger LOG = LoggerFactory.getLogger(Sync.class);
     private static final long LOOK_MILLIS = 20;
 
     private final long started = System.nanoTime();
@@ -82,8 +79,8 @@ public final class Sync implements AutoCloseable {
         this.settings = settings;
         this.closers = closers;
         NetworkThreads threads = opened(NetworkThreads.start(), NetworkThreads::close);
-        EventLoopGroup targetLoops = opened(LinkOpener.loops("lockstep-target", 1), Sync::shutDown);
-        this.sourceLoops = opened(LinkOpener.loops("lockstep-source", 1), Sync::shutDown);
+        EventLoopGroup targetLoops = opened(ServerLinkOpener.loops("lockstep-target", 1), Sync::shutDown);
+        this.sourceLoops = opened(ServerLinkOpener.loops("lockstep-source", 1), Sync::shutDown);
         this.source = opened(TopologyWatcher.open(settings.source(), threads.resources()), TopologyWatcher::close);
         TopologyWatcher target =
                 opened(TopologyWatcher.open(settings.target(), threads.resources()), TopologyWatcher::close);
@@ -100,11 +97,11 @@ public final class Sync implements AutoCloseable {
         KnownDeployment known = checks.checkNoCircle(source.current(), target.current());
         this.keeper = opened(LeaseKeeper.start(context), LeaseKeeper::close);
         TargetPreparation preparation = new TargetPreparation(context, settings, known);
-        CopyMemory memory = preparation.prepare(keeper.memory());
+        CopyRecord memory = preparation.prepare(keeper.memory());
         try {
             // A copy in the other direction may have begun at the same time.
             checks.checkNoCircle(source.current(), target.current());
-        } catch (SyncException | Obstacle e) {
+        } catch (SyncException | OperatorNeededException e) {
             preparation.undo(memory);
             throw e;
         }
@@ -128,19 +125,19 @@ public final class Sync implements AutoCloseable {
             throw new SyncException("Interrupted before the copy began", e);
         } catch (RuntimeException e) {
             runAll(closers.iterator());
-            throw e instanceof Obstacle obstacle ? SyncException.of(obstacle) : e;
+            throw e instanceof OperatorNeededException obstacle ? SyncException.of(obstacle) : e;
         }
     }
 
     /** Checks both sides, and changes nothing. */
     static Preflight preflight(SyncSettings settings) throws InterruptedException {
-        EventLoopGroup loops = LinkOpener.loops("lockstep-preflight", 1);
+        EventLoopGroup loops = ServerLinkOpener.loops("lockstep-preflight", 1);
         try (NetworkThreads threads = NetworkThreads.start();
                 TopologyWatcher from = TopologyWatcher.open(settings.source(), threads.resources());
                 TopologyWatcher to = TopologyWatcher.open(settings.target(), threads.resources())) {
 
             return new PreflightRun(settings, loops, System::currentTimeMillis).run(from.current(), to.current());
-        } catch (Obstacle e) {
+        } catch (OperatorNeededException e) {
             throw SyncException.of(e);
         } finally {
             shutDown(loops);
@@ -206,7 +203,7 @@ public final class Sync implements AutoCloseable {
         }
         try (SourcePause pause = new SourcePause(settings.source(), source, sourceLoops, System::nanoTime)) {
             return new CutOverRun(lanes, keeper, context, this::endLanes, told).run(pause, proof, hold);
-        } catch (Obstacle e) {
+        } catch (OperatorNeededException e) {
             throw SyncException.of(e);
         }
     }
@@ -218,7 +215,7 @@ public final class Sync implements AutoCloseable {
             if (watch != null) {
                 watch.throwFailure();
             }
-        } catch (Obstacle e) {
+        } catch (OperatorNeededException e) {
             throw SyncException.of(e);
         }
     }

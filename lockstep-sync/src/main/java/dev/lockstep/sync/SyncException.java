@@ -1,6 +1,6 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import org.jspecify.annotations.Nullable;
 
 /** A copy or a comparison cannot continue. The message says what was seen, what was expected and what to do next. */
@@ -16,10 +16,10 @@ public final class SyncException extends RuntimeException {
 
     /** The failure as users see it; null if there is none. */
     static @Nullable RuntimeException seen(@Nullable RuntimeException failure) {
-        return failure instanceof Obstacle obstacle ? of(obstacle) : failure;
+        return failure instanceof OperatorNeededException obstacle ? of(obstacle) : failure;
     }
 
-    static SyncException of(Obstacle obstacle) {
+    static SyncException of(OperatorNeededException obstacle) {
         SyncException seen = new SyncException(String.valueOf(obstacle.getMessage()), obstacle.getCause());
         seen.setStackTrace(obstacle.getStackTrace());
         return seen;

@@ -1,22 +1,22 @@
 package dev.lockstep.sync;
 
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.command.Words;
 import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.outlet.CopyContext;
-import dev.lockstep.sync.internal.outlet.CopyMemory;
+import dev.lockstep.sync.internal.outlet.CopyNotes;
+import dev.lockstep.sync.internal.outlet.CopyNotes.Note;
+import dev.lockstep.sync.internal.outlet.CopyRecord;
 import dev.lockstep.sync.internal.outlet.KeyWalk;
-import dev.lockstep.sync.internal.outlet.Notes;
-import dev.lockstep.sync.internal.outlet.Notes.Note;
-import dev.lockstep.sync.internal.outlet.Outlet;
-import dev.lockstep.sync.internal.outlet.Outlets;
-import dev.lockstep.sync.internal.outlet.Replicated;
+import dev.lockstep.sync.internal.outlet.ReplicaWait;
+import dev.lockstep.sync.internal.outlet.TargetNode;
+import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -56,7 +56,7 @@ final class TargetPreparation {
      * @return the record from which the copy resumes
      * @throws SyncException if the copy must not begin
      */
-    CopyMemory prepare(CopyMemory remembered) throws InterruptedException {
+    CopyRecord prepare(CopyRecord remembered) throws InterruptedException {
         boolean isAnother = remembered.isBegun() && !source.isSourceOf(remembered);
         if (remembered.isBegun() && remembered.source() == null && !remembered.continues(source.histories())) {
             LOG.info("The target does not say where its copy comes from; this source is taken for the same one");
@@ -67,13 +67,13 @@ final class TargetPreparation {
                 return remembered;
             }
         }
-        try (Outlets outlets = context.connect()) {
-            TargetStore store = new TargetStore(outlets);
+        try (TargetNodes primaries = context.connect()) {
+            TargetStore store = new TargetStore(primaries);
             if (remembered.isBegun() && !isAnother) {
                 store.write(context.selection(), source.identity());
                 return remembered;
             }
-            Notes notes = new Notes(store);
+            CopyNotes notes = new CopyNotes(store);
             if (isAnother && !settings.acceptsLoss() && notes.read(Note.LOST) != null) {
                 throw new SyncException(
                         "The copy in the target was stopped because its source had lost its data, and this"
@@ -88,9 +88,9 @@ final class TargetPreparation {
                 return TargetStore.memory(store.records());
             }
             switch (settings.existing()) {
-                case REPLACE -> announce(outlets);
-                case FAIL -> checkEmpty(outlets, isAnother ? "a copy from another source has" : "no copy has");
-                case WIPE -> empty(outlets);
+                case REPLACE -> announce(primaries);
+                case FAIL -> checkEmpty(primaries, isAnother ? "a copy from another source has" : "no copy has");
+                case WIPE -> empty(primaries);
             }
             if (isAnother) {
                 LOG.warn(
@@ -100,34 +100,34 @@ final class TargetPreparation {
                 store.forgetCopy();
             }
             store.write(context.selection(), source.identity());
-            return CopyMemory.NOTHING;
-        } catch (Setback e) {
+            return CopyRecord.NOTHING;
+        } catch (RetryLaterException e) {
             throw new SyncException("The target could not be prepared: " + e.getMessage() + ". Start again", e);
         }
     }
 
     /** Deletes the records of a new copy that does not begin. A copy that had begun earlier keeps them, to resume later. */
-    void undo(CopyMemory before) throws InterruptedException {
+    void undo(CopyRecord before) throws InterruptedException {
         if (!before.isBegun()) {
-            try (Outlets outlets = context.connect()) {
-                new TargetStore(outlets).forgetCopy();
-            } catch (Setback e) {
+            try (TargetNodes primaries = context.connect()) {
+                new TargetStore(primaries).forgetCopy();
+            } catch (RetryLaterException e) {
                 LOG.warn("The target still has records of a copy that did not begin: {}", e.getMessage());
             }
         }
     }
 
-    private void announce(Outlets outlets) throws Setback, InterruptedException {
-        Counted counted = count(outlets, MOST_PAGES);
+    private void announce(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+        Counted counted = count(primaries, MOST_PAGES);
         if (counted.keys > 0) {
             settings.listener().replaces(counted.keys);
         }
     }
 
-    private Counted count(Outlets outlets, int mostPages) throws Setback, InterruptedException {
+    private Counted count(TargetNodes primaries, int mostPages) throws RetryLaterException, InterruptedException {
         Counted counted = new Counted();
         KeyWalk walk = new KeyWalk(
-                outlets, new KeyWalk.Scope(SlotSets.all(), context.selection(), -1), KeyWalk.Wanted.ALL, counted);
+                primaries, new KeyWalk.Scope(SlotSets.all(), context.selection(), -1), KeyWalk.Wanted.ALL, counted);
         for (int page = 0; page < mostPages && counted.keys < MOST_COUNTED && walk.page(); page++) {
             // counted adds up the pages
         }
@@ -151,8 +151,8 @@ final class TargetPreparation {
                         + " was asked for; expected the same";
     }
 
-    private void checkEmpty(Outlets outlets, String who) throws Setback, InterruptedException {
-        Counted counted = count(outlets, Integer.MAX_VALUE);
+    private void checkEmpty(TargetNodes primaries, String who) throws RetryLaterException, InterruptedException {
+        Counted counted = count(primaries, Integer.MAX_VALUE);
         if (counted.example != null) {
             throw new SyncException("The target has " + (counted.keys < MOST_COUNTED ? "" : "at least ")
                     + PreflightChecks.number(counted.keys)
@@ -168,7 +168,7 @@ final class TargetPreparation {
         private int database;
 
         @Override
-        public void take(Replies node, Outlet outlet, int where, List<byte[]> page) {
+        public void take(Replies node, TargetNode primary, int where, List<byte[]> page) {
             if (example == null && !page.isEmpty()) {
                 example = KeyText.brief(page.get(0), 0, page.get(0).length);
                 database = where;
@@ -177,25 +177,25 @@ final class TargetPreparation {
         }
     }
 
-    private void empty(Outlets outlets) throws Setback, InterruptedException {
-        Replicated replicated = Replicated.by(outlets, context);
-        for (Outlet outlet : outlets.all()) {
-            Replies node = outlet.replies();
-            boolean keepsOwner = outlet == outlets.of(0);
-            CompletableFuture<Reply> begun = node.send(Words.of("MULTI"));
-            CompletableFuture<Reply> queued = node.send(Words.of("FLUSHALL", "ASYNC"));
+    private void empty(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+        ReplicaWait replicated = ReplicaWait.by(primaries, context);
+        for (TargetNode primary : primaries.all()) {
+            Replies node = primary.replies();
+            boolean keepsOwner = primary == primaries.of(0);
+            CompletableFuture<Reply> begun = node.send(CommandWords.of("MULTI"));
+            CompletableFuture<Reply> queued = node.send(CommandWords.of("FLUSHALL", "ASYNC"));
             // The lease must survive the flush, or another process could take the target now.
             List<CompletableFuture<Reply>> claim = (keepsOwner
                             ? context.ownership().claim()
-                            : List.<Words>of())
+                            : List.<CommandWords>of())
                     .stream().map(node::send).toList();
-            CompletableFuture<Reply> done = node.send(Words.of("EXEC"));
-            node.await(begun, Words.of("MULTI"));
-            node.await(queued, Words.of("FLUSHALL"));
+            CompletableFuture<Reply> done = node.send(CommandWords.of("EXEC"));
+            node.await(begun, CommandWords.of("MULTI"));
+            node.await(queued, CommandWords.of("FLUSHALL"));
             for (CompletableFuture<Reply> each : claim) {
-                node.await(each, Words.of("SET"));
+                node.await(each, CommandWords.of("SET"));
             }
-            node.await(done, Words.of("EXEC"));
+            node.await(done, CommandWords.of("EXEC"));
         }
         replicated.await(context::now);
     }

@@ -6,10 +6,10 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.sync.internal.command.CommandText;
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.KeyPlaces;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.RespSocket;
-import dev.lockstep.sync.internal.command.Words;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -74,7 +74,7 @@ class CommandTableIT {
         List<String> wrong = new ArrayList<>();
         int compared = 0;
         for (String line : NeededRights.WRITES.lines().toList()) {
-            Words example = words(line);
+            CommandWords example = words(line);
             ReplicatedCommand command = Objects.requireNonNull(ReplicatedCommand.of(example));
             if (((List<?>) Objects.requireNonNull(server.ok("COMMAND", "INFO", example.text(0)))).get(0) == null) {
                 continue;

@@ -3,10 +3,10 @@ package dev.lockstep.sync;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.server.LinkOpener;
 import dev.lockstep.sync.internal.server.Peer;
-import dev.lockstep.sync.internal.server.Probe;
 import dev.lockstep.sync.internal.server.ServerFacts;
+import dev.lockstep.sync.internal.server.ServerLinkOpener;
+import dev.lockstep.sync.internal.server.ServerProbe;
 import dev.lockstep.topology.Deployment;
 import io.netty.channel.EventLoopGroup;
 import java.util.List;
@@ -20,7 +20,7 @@ class PreflightOfModulesTest {
     private static final String NOT_ALLOWED =
             "-NOPERM User copier has no permissions to run the 'ft._list' command\r\n";
 
-    private final EventLoopGroup loops = LinkOpener.loops("preflight", 1);
+    private final EventLoopGroup loops = ServerLinkOpener.loops("preflight", 1);
 
     @AfterEach
     void end() {
@@ -35,7 +35,7 @@ class PreflightOfModulesTest {
                     case "PING" -> "+PONG\r\n";
                     default -> "+OK\r\n";
                 });
-                Probe probe = Probe.open(Deployment.parse("redis://127.0.0.1"), loops, peer.address())) {
+                ServerProbe probe = ServerProbe.open(Deployment.parse("redis://127.0.0.1"), loops, peer.address())) {
             return probe.thoroughly(List.of(), () -> 0);
         }
     }

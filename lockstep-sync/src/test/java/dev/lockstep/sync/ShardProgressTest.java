@@ -3,7 +3,7 @@ package dev.lockstep.sync;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.sync.internal.outlet.ShardRecord;
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -42,7 +42,7 @@ class ShardProgressTest {
         progress.setback("no connection");
         progress.phase(ShardRecord.Phase.BEHIND);
         progress.phase(ShardRecord.Phase.LIVE);
-        progress.ended(new Obstacle("it cannot go on"));
+        progress.ended(new OperatorNeededException("it cannot go on"));
         progress.ended(null);
         assertThat(told)
                 .containsExactly(

@@ -10,7 +10,7 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.rdb.DumpPayload;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.sync.verify.VerifyResult;
 import io.lettuce.core.RedisClient;
@@ -85,10 +85,10 @@ class StreamsIT {
     @Test
     void whatTheCutWouldLoseIsRefusedByName() {
         assertThatThrownBy(() -> cut(GIVEN_BACK, RdbFormat.REDIS_8_6))
-                .isInstanceOf(Obstacle.class)
+                .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("XNACK");
         assertThatThrownBy(() -> cut(WITH_IDMP, new RdbFormat(80)))
-                .isInstanceOf(Obstacle.class)
+                .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("IDMP");
         assertThat(cut(WITH_IDMP, RdbFormat.REDIS_8_6)).startsWith(26);
     }

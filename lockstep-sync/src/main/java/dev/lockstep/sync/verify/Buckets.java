@@ -9,12 +9,12 @@ final class Buckets implements Elements {
 
     private static final int COUNT = 4096;
 
-    private final Tally[] buckets = new Tally[COUNT];
+    private final ValueDigest[] buckets = new ValueDigest[COUNT];
 
     Buckets(HashKey key) {
         SipHash hash = key.hash();
         for (int i = 0; i < COUNT; i++) {
-            buckets[i] = new Tally(hash);
+            buckets[i] = new ValueDigest(hash);
         }
     }
 

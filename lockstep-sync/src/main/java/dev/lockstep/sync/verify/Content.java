@@ -6,7 +6,7 @@ import java.util.List;
 interface Content {
 
     /** The next commands, once the previous ones are answered; empty when everything was read. */
-    List<Ask> next();
+    List<ReadCommand> next();
 
     /** Whether some element may have been returned twice. */
     default boolean isDoubtful() {

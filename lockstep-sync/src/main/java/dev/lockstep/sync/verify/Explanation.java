@@ -146,10 +146,10 @@ final class Explanation {
         return differing.length() == 0 ? "it differed, and does so no more" : "another " + differing;
     }
 
-    /** The hash of an element's name, as {@link Feed} computes it. */
+    /** The hash of an element's name, as {@link ElementHasher} computes it. */
     private static Sample.Name nameOf(String text, HashKey hashKey) {
         Sample.Name[] name = new Sample.Name[1];
-        new Feed(hashKey, (part, high, low, bodyHigh, bodyLow) -> name[0] = new Sample.Name(high, low))
+        new ElementHasher(hashKey, (part, high, low, bodyHigh, bodyLow) -> name[0] = new Sample.Name(high, low))
                 .name(ByteBuffer.wrap(text.getBytes(StandardCharsets.UTF_8)))
                 .end(Part.STREAM);
         return name[0];

@@ -41,7 +41,7 @@ final class KeyReading<E extends Elements> {
     private long length;
     private long bytes;
     private @Nullable Content content;
-    private @Nullable Feed feed;
+    private @Nullable ElementHasher hasher;
     private E elements;
     private int share;
     private int shares;
@@ -75,12 +75,12 @@ final class KeyReading<E extends Elements> {
     }
 
     /** The next commands, once the previous ones are answered; empty when everything was read. */
-    List<Ask> next(ServerTraits traits) {
+    List<ReadCommand> next(ServerTraits traits) {
         if (type == null) {
             relative = !traits.absoluteExpiry();
             return List.of(
-                    Ask.of((text, depth, index) -> type = NodeReads.text(text), "TYPE", key),
-                    Ask.of(number(told -> expiry = told), relative ? "PTTL" : "PEXPIRETIME", key));
+                    ReadCommand.of((text, depth, index) -> type = ReadConnection.text(text), "TYPE", key),
+                    ReadCommand.of(number(told -> expiry = told), relative ? "PTTL" : "PEXPIRETIME", key));
         }
         if (!whole || isAbsent() || unreadable) {
             return List.of();
@@ -97,7 +97,7 @@ final class KeyReading<E extends Elements> {
                 return List.of();
             }
         }
-        List<Ask> asks = content.next();
+        List<ReadCommand> asks = content.next();
         if (!asks.isEmpty()) {
             return asks;
         }
@@ -113,27 +113,27 @@ final class KeyReading<E extends Elements> {
         return List.of();
     }
 
-    private List<Ask> again(ServerTraits traits) {
-        feed().into(new Distinct(elements, share, shares));
+    private List<ReadCommand> again(ServerTraits traits) {
+        hasher().into(new Distinct(elements, share, shares));
         content = content(String.valueOf(type), traits);
         return content.next();
     }
 
-    private List<Ask> sizes(String known) {
+    private List<ReadCommand> sizes(String known) {
         length = 1;
         bytes = 0;
-        List<Ask> asks = new ArrayList<>();
+        List<ReadCommand> asks = new ArrayList<>();
         String command = LENGTH.get(known);
         if (command != null) {
-            asks.add(Ask.of(number(told -> length = told), command, key));
+            asks.add(ReadCommand.of(number(told -> length = told), command, key));
         }
-        asks.add(Ask.ifAllowed(number(told -> bytes = told), "MEMORY", "USAGE", key));
+        asks.add(ReadCommand.ifAllowed(number(told -> bytes = told), "MEMORY", "USAGE", key));
         return asks;
     }
 
     private Content content(String known, ServerTraits traits) {
         Size size = new Size(length, bytes > 0 ? bytes : Math.max(1, length) * ELEMENT_BYTES);
-        Feed to = feed();
+        ElementHasher to = hasher();
         return switch (known) {
             case "string" -> new StringContent(key, to);
             case "list" -> new ListContent(key, size, to);
@@ -148,17 +148,17 @@ final class KeyReading<E extends Elements> {
         };
     }
 
-    private Feed feed() {
-        Feed made = feed;
+    private ElementHasher hasher() {
+        ElementHasher made = hasher;
         if (made == null) {
-            made = new Feed(hashKey, elements);
-            feed = made;
+            made = new ElementHasher(hashKey, elements);
+            hasher = made;
         }
         return made;
     }
 
-    private static Reply.Tokens number(LongConsumer consumer) {
-        return new Reply.Tokens() {
+    private static StreamedReply.Tokens number(LongConsumer consumer) {
+        return new StreamedReply.Tokens() {
             @Override
             public void text(@Nullable ByteBuffer text, int depth, int index) {
                 consumer.accept(0); // a null: there is no such key any more

@@ -11,7 +11,7 @@ import java.util.Set;
  * @param readAt what the server's clock said in milliseconds
  * @param steady whether it could be read as a whole: false if it kept changing its type or its node meanwhile
  */
-record KeyState(String type, Expiry expiry, Tally content, long readAt, boolean steady) {
+record KeyState(String type, Expiry expiry, ValueDigest content, long readAt, boolean steady) {
 
     static final String NONE = "none";
 
@@ -49,7 +49,7 @@ record KeyState(String type, Expiry expiry, Tally content, long readAt, boolean 
     }
 
     /** The differences of a stream that even a replica of the source would show. */
-    private static Set<Difference.Kind> notReplicated(Tally source, Tally target) {
+    private static Set<Difference.Kind> notReplicated(ValueDigest source, ValueDigest target) {
         EnumSet<Difference.Kind> kinds = EnumSet.noneOf(Difference.Kind.class);
         if (!source.sameAs(target, Part.COUNTED)) {
             kinds.add(Difference.Kind.READ_COUNT); // replicas of a 7.0 server forget it

@@ -9,29 +9,29 @@ final class ListContent implements Content {
 
     private final byte[] key;
     private final Size size;
-    private final Feed feed;
+    private final ElementHasher hasher;
     private long at;
     private boolean more = true;
 
-    ListContent(byte[] key, Size size, Feed feed) {
+    ListContent(byte[] key, Size size, ElementHasher hasher) {
         this.key = key;
         this.size = size;
-        this.feed = feed;
+        this.hasher = hasher;
     }
 
     @Override
-    public List<Ask> next() {
+    public List<ReadCommand> next() {
         if (!more) {
             return List.of();
         }
         more = false; // unless a full page comes
         long last = size.isSmall() ? -1 : at + size.page() - 1;
-        return List.of(Ask.of((bytes, depth, index) -> take(bytes, last), "LRANGE", key, at, last));
+        return List.of(ReadCommand.of((bytes, depth, index) -> take(bytes, last), "LRANGE", key, at, last));
     }
 
     private void take(@Nullable ByteBuffer bytes, long last) {
         if (bytes != null) {
-            feed.position(at).body(bytes).end(Part.VALUE);
+            hasher.position(at).body(bytes).end(Part.VALUE);
             more = at == last;
             at++;
         }

@@ -15,29 +15,29 @@ final class OpaqueContent implements Content {
 
     private final byte[] key;
     private final Size size;
-    private final Feed feed;
+    private final ElementHasher hasher;
     private boolean asked;
 
-    OpaqueContent(byte[] key, Size size, Feed feed) {
+    OpaqueContent(byte[] key, Size size, ElementHasher hasher) {
         this.key = key;
         this.size = size;
-        this.feed = feed;
+        this.hasher = hasher;
     }
 
     @Override
-    public List<Ask> next() {
+    public List<ReadCommand> next() {
         if (asked) {
             return List.of();
         }
         asked = true;
-        return List.of(Ask.of(this::take, "DUMP", key));
+        return List.of(ReadCommand.of(this::take, "DUMP", key));
     }
 
     private void take(@Nullable ByteBuffer bytes, int depth, int index) {
         if (bytes != null && bytes.remaining() > FOOTER_BYTES) {
             ByteBuffer payload = bytes.duplicate();
             payload.limit(payload.limit() - FOOTER_BYTES);
-            feed.position(0).body(payload).end(Part.VALUE);
+            hasher.position(0).body(payload).end(Part.VALUE);
         }
     }
 

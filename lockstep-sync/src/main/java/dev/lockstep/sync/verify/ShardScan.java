@@ -43,15 +43,15 @@ final class ShardScan {
         Retries retries = new Retries(side);
         while (side.hasShard(shard)) {
             try {
-                NodeReads node = side.primary(shard, database);
+                ReadConnection node = side.primary(shard, database);
                 if (!node.runId().equals(process)) {
                     process = node.runId();
                     cursor = "0";
                 }
                 Page page = new Page();
-                Ask ask = match == null
-                        ? Ask.of(page, "SCAN", cursor, "COUNT", PAGE)
-                        : Ask.of(page, "SCAN", cursor, "MATCH", match, "COUNT", PAGE);
+                ReadCommand ask = match == null
+                        ? ReadCommand.of(page, "SCAN", cursor, "COUNT", PAGE)
+                        : ReadCommand.of(page, "SCAN", cursor, "MATCH", match, "COUNT", PAGE);
                 node.ask(List.of(ask));
                 String refusal = ask.refusal();
                 if (refusal == null) {
@@ -71,7 +71,7 @@ final class ShardScan {
         return null; // the shard gave away its last slot and left; KeyScan scans the moved slots again
     }
 
-    private static final class Page implements Reply.Tokens {
+    private static final class Page implements StreamedReply.Tokens {
         private final List<byte[]> keys = new ArrayList<>();
         private String next = "0";
 
@@ -81,7 +81,7 @@ final class ShardScan {
                 return;
             }
             if (depth == 1) {
-                next = NodeReads.text(bytes);
+                next = ReadConnection.text(bytes);
             } else {
                 byte[] key = new byte[bytes.remaining()];
                 bytes.duplicate().get(key);

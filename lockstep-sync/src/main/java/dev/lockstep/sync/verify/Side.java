@@ -38,7 +38,7 @@ final class Side implements AutoCloseable {
     private final @Nullable TopologyWatcher watcher;
 
     private final Set<Integer> databases = ConcurrentHashMap.newKeySet();
-    private final Map<Place, NodeReads> nodes = new HashMap<>();
+    private final Map<Place, ReadConnection> nodes = new HashMap<>();
     private boolean closed;
 
     private Side(
@@ -151,7 +151,7 @@ final class Side implements AutoCloseable {
     }
 
     /** A connection to the current primary of a shard. */
-    NodeReads primary(String shard, int database) throws InterruptedException {
+    ReadConnection primary(String shard, int database) throws InterruptedException {
         return node(addressOf(shard), database);
     }
 
@@ -199,17 +199,17 @@ final class Side implements AutoCloseable {
      *
      * @throws RedisException if it cannot be made
      */
-    NodeReads node(NodeAddress address, int database) throws InterruptedException {
+    ReadConnection node(NodeAddress address, int database) throws InterruptedException {
         Place place = new Place(address, database);
         synchronized (nodes) {
-            NodeReads known = nodes.get(place);
+            ReadConnection known = nodes.get(place);
             if (known != null && known.isOpen()) {
                 return known;
             }
             if (closed) {
                 throw new RedisException("the comparison has ended");
             }
-            NodeReads made = NodeReads.open(client, deployment, address, database);
+            ReadConnection made = ReadConnection.open(client, deployment, address, database);
             nodes.put(place, made);
             return made;
         }
@@ -230,13 +230,13 @@ final class Side implements AutoCloseable {
 
     @Override
     public void close() {
-        List<NodeReads> open;
+        List<ReadConnection> open;
         synchronized (nodes) {
             closed = true;
             open = new ArrayList<>(nodes.values());
             nodes.clear();
         }
-        open.forEach(NodeReads::close);
+        open.forEach(ReadConnection::close);
         if (watcher != null) {
             watcher.close();
         }

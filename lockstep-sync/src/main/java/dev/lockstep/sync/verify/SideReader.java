@@ -44,7 +44,7 @@ final class SideReader {
         @Nullable
         Redirect redirect;
 
-        List<Ask> asked = List.of();
+        List<ReadCommand> asked = List.of();
 
         Pending(KeyReading<?> reading) {
             this.reading = reading;
@@ -60,7 +60,7 @@ final class SideReader {
     /** The states of the keys, in their order. */
     List<KeyState> states(List<byte[]> keys) throws InterruptedException {
         List<KeyState> states = new ArrayList<>(keys.size());
-        for (KeyReading<Tally> reading : read(keys, key -> new Tally(key.hash()))) {
+        for (KeyReading<ValueDigest> reading : read(keys, key -> new ValueDigest(key.hash()))) {
             states.add(new KeyState(
                     reading.type(), reading.expiry(), reading.elements(), reading.readAt(), reading.isWhole()));
         }
@@ -157,10 +157,10 @@ final class SideReader {
             throws InterruptedException {
         Clock before = new Clock();
         Clock after = new Clock();
-        List<Ask> asks = new ArrayList<>();
+        List<ReadCommand> asks = new ArrayList<>();
         List<Pending> timed = new ArrayList<>();
         try {
-            NodeReads node = side.node(address, database);
+            ReadConnection node = side.node(address, database);
             ServerTraits own = node.traits();
             ServerTraits traits = new ServerTraits(
                     own.absoluteExpiry(),
@@ -180,9 +180,9 @@ final class SideReader {
                     timed.add(pending);
                 }
                 boolean asking = pending.redirect != null && pending.redirect.asking();
-                for (Ask ask : pending.asked) {
+                for (ReadCommand ask : pending.asked) {
                     if (asking) {
-                        asks.add(Ask.of((text, depth, index) -> {}, "ASKING"));
+                        asks.add(ReadCommand.of((text, depth, index) -> {}, "ASKING"));
                     }
                     asks.add(ask);
                 }
@@ -217,7 +217,7 @@ final class SideReader {
     private @Nullable String judge(NodeAddress address, Pending pending, List<Pending> finished) {
         String refusal = null;
         String command = "";
-        for (Ask ask : pending.asked) {
+        for (ReadCommand ask : pending.asked) {
             String what = ask.refusal();
             if (what != null && !(ask.isOptional() && !isPassing(what, address))) {
                 refusal = what;
@@ -275,12 +275,12 @@ final class SideReader {
         private static final long MICROS_PER_MILLI = 1_000;
         private long millis;
 
-        Ask ask() {
-            return Ask.of(this::take, "TIME");
+        ReadCommand ask() {
+            return ReadCommand.of(this::take, "TIME");
         }
 
         private void take(@Nullable ByteBuffer text, int depth, int index) {
-            long told = Long.parseLong(NodeReads.text(text));
+            long told = Long.parseLong(ReadConnection.text(text));
             millis = index == 0 ? told * MICROS_PER_MILLI : millis + told / MICROS_PER_MILLI;
         }
     }

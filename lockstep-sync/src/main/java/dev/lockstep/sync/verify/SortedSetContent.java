@@ -9,25 +9,25 @@ final class SortedSetContent implements Content {
 
     private final byte[] key;
     private final Size size;
-    private final Feed feed;
+    private final ElementHasher hasher;
     private long at;
     private boolean more = true;
 
-    SortedSetContent(byte[] key, Size size, Feed feed) {
+    SortedSetContent(byte[] key, Size size, ElementHasher hasher) {
         this.key = key;
         this.size = size;
-        this.feed = feed;
+        this.hasher = hasher;
     }
 
     @Override
-    public List<Ask> next() {
+    public List<ReadCommand> next() {
         if (!more) {
             return List.of();
         }
         more = false;
         long last = size.isSmall() ? -1 : at + size.page() - 1;
-        return List.of(
-                Ask.of((bytes, depth, index) -> take(bytes, index, last), "ZRANGE", key, at, last, "WITHSCORES"));
+        return List.of(ReadCommand.of(
+                (bytes, depth, index) -> take(bytes, index, last), "ZRANGE", key, at, last, "WITHSCORES"));
     }
 
     private void take(@Nullable ByteBuffer bytes, int index, long last) {
@@ -35,10 +35,10 @@ final class SortedSetContent implements Content {
             return;
         }
         if (index % 2 == 0) {
-            feed.name(bytes);
+            hasher.name(bytes);
             return;
         }
-        feed.body(Double.doubleToLongBits(score(NodeReads.text(bytes)))).end(Part.VALUE);
+        hasher.body(Double.doubleToLongBits(score(ReadConnection.text(bytes)))).end(Part.VALUE);
         more = at == last;
         at++;
     }

@@ -20,7 +20,7 @@ final class StreamContent implements Content {
     private final byte[] key;
     private final ServerTraits server;
     private final Size size;
-    private final Feed feed;
+    private final ElementHasher hasher;
 
     private boolean begun;
     private long told;
@@ -28,27 +28,28 @@ final class StreamContent implements Content {
     private boolean more = true;
     private final Deque<Group> groups = new ArrayDeque<>();
 
-    StreamContent(byte[] key, ServerTraits server, Size size, Feed feed) {
+    StreamContent(byte[] key, ServerTraits server, Size size, ElementHasher hasher) {
         this.key = key;
         this.server = server;
         this.size = size;
-        this.feed = feed;
+        this.hasher = hasher;
     }
 
     @Override
-    public List<Ask> next() {
+    public List<ReadCommand> next() {
         if (!begun) {
             begun = true;
             return List.of(
-                    Ask.of(new Marks(server.streamCounters() ? Set.copyOf(MARKS) : OLD_MARKS), "XINFO", "STREAM", key),
-                    Ask.of(new Groups(), "XINFO", "GROUPS", key),
+                    ReadCommand.of(
+                            new Marks(server.streamCounters() ? Set.copyOf(MARKS) : OLD_MARKS), "XINFO", "STREAM", key),
+                    ReadCommand.of(new Groups(), "XINFO", "GROUPS", key),
                     entries());
         }
         if (more) {
             return List.of(entries());
         }
         while (!groups.isEmpty()) {
-            List<Ask> asks = groups.peek().next();
+            List<ReadCommand> asks = groups.peek().next();
             if (!asks.isEmpty()) {
                 return asks;
             }
@@ -57,10 +58,10 @@ final class StreamContent implements Content {
         return List.of();
     }
 
-    private Ask entries() {
+    private ReadCommand entries() {
         long page = size.page();
         more = false;
-        return Ask.of(new Entries(page), "XRANGE", key, from, "+", "COUNT", page);
+        return ReadCommand.of(new Entries(page), "XRANGE", key, from, "+", "COUNT", page);
     }
 
     @Override
@@ -74,7 +75,7 @@ final class StreamContent implements Content {
     }
 
     /** Entries: an id and, one level deeper, fields and values. */
-    private final class Entries implements Reply.Tokens {
+    private final class Entries implements StreamedReply.Tokens {
         private final long page;
 
         Entries(long page) {
@@ -87,17 +88,17 @@ final class StreamContent implements Content {
                 return;
             }
             if (depth == 2) {
-                from = "(" + NodeReads.text(bytes);
-                feed.name(bytes);
+                from = "(" + ReadConnection.text(bytes);
+                hasher.name(bytes);
             } else {
-                feed.body(bytes);
+                hasher.body(bytes);
             }
         }
 
         @Override
         public void end(int depth, int index) {
             if (depth == 1) {
-                feed.end(Part.VALUE);
+                hasher.end(Part.VALUE);
                 told++;
                 more = index + 1 == page;
             }
@@ -105,7 +106,7 @@ final class StreamContent implements Content {
     }
 
     /** The reply to XINFO STREAM: names and values in turn. */
-    private final class Marks implements Reply.Tokens {
+    private final class Marks implements StreamedReply.Tokens {
 
         private final Set<String> wanted;
         private String name = "";
@@ -121,9 +122,9 @@ final class StreamContent implements Content {
                 return;
             }
             if (index % 2 == 0) {
-                name = NodeReads.text(bytes);
+                name = ReadConnection.text(bytes);
             } else if (wanted.contains(name)) {
-                feed.name(ByteBuffer.wrap(name.getBytes(StandardCharsets.UTF_8)))
+                hasher.name(ByteBuffer.wrap(name.getBytes(StandardCharsets.UTF_8)))
                         .body(bytes)
                         .end(Part.STREAM);
             }
@@ -132,7 +133,7 @@ final class StreamContent implements Content {
         @Override
         public void number(long number, int depth, int index) {
             if (depth == 1 && index % 2 == 1 && wanted.contains(name)) {
-                feed.name(ByteBuffer.wrap(name.getBytes(StandardCharsets.UTF_8)))
+                hasher.name(ByteBuffer.wrap(name.getBytes(StandardCharsets.UTF_8)))
                         .body(number)
                         .end(Part.STREAM);
             }
@@ -140,7 +141,7 @@ final class StreamContent implements Content {
     }
 
     /** The groups: of each its name, how far it has read and, if known, how many entries that were. */
-    private final class Groups implements Reply.Tokens {
+    private final class Groups implements StreamedReply.Tokens {
         private static final long UNKNOWN = -1;
         private String field = "";
         private byte[] group = {};
@@ -152,13 +153,13 @@ final class StreamContent implements Content {
                 return;
             }
             if (index % 2 == 0) {
-                field = NodeReads.text(bytes);
+                field = ReadConnection.text(bytes);
             } else if (field.equals("name") && bytes != null) {
                 group = copy(bytes);
                 groups.add(new Group(group));
-                feed.name(bytes);
+                hasher.name(bytes);
             } else if (field.equals("last-delivered-id") && bytes != null) {
-                feed.body(bytes);
+                hasher.body(bytes);
             }
         }
 
@@ -172,10 +173,10 @@ final class StreamContent implements Content {
         @Override
         public void end(int depth, int index) {
             if (depth == 1) {
-                feed.end(Part.GROUP);
+                hasher.end(Part.GROUP);
                 if (read != UNKNOWN) {
-                    feed.name(ByteBuffer.wrap(group)).body(read).end(Part.READ_COUNT);
-                    feed.name(ByteBuffer.wrap(group)).end(Part.COUNTED);
+                    hasher.name(ByteBuffer.wrap(group)).body(read).end(Part.READ_COUNT);
+                    hasher.name(ByteBuffer.wrap(group)).end(Part.COUNTED);
                 }
                 read = UNKNOWN;
             }
@@ -193,21 +194,21 @@ final class StreamContent implements Content {
             this.name = name;
         }
 
-        List<Ask> next() {
-            List<Ask> asks = new ArrayList<>();
+        List<ReadCommand> next() {
+            List<ReadCommand> asks = new ArrayList<>();
             if (!begun) {
                 begun = true;
-                asks.add(Ask.of(new Consumers(name), "XINFO", "CONSUMERS", key, name));
+                asks.add(ReadCommand.of(new Consumers(name), "XINFO", "CONSUMERS", key, name));
             }
             if (morePending) {
                 morePending = false;
-                asks.add(Ask.of(new Pending(this), "XPENDING", key, name, after, "+", PENDING_PAGE));
+                asks.add(ReadCommand.of(new Pending(this), "XPENDING", key, name, after, "+", PENDING_PAGE));
             }
             return asks;
         }
     }
 
-    private final class Consumers implements Reply.Tokens {
+    private final class Consumers implements StreamedReply.Tokens {
         private final byte[] group;
         private String field = "";
 
@@ -218,9 +219,9 @@ final class StreamContent implements Content {
         @Override
         public void text(@Nullable ByteBuffer bytes, int depth, int index) {
             if (index % 2 == 0) {
-                field = NodeReads.text(bytes);
+                field = ReadConnection.text(bytes);
             } else if (field.equals("name") && bytes != null) {
-                feed.name(ByteBuffer.wrap(group)).name(bytes).end(Part.CONSUMER);
+                hasher.name(ByteBuffer.wrap(group)).name(bytes).end(Part.CONSUMER);
             }
         }
 
@@ -229,7 +230,7 @@ final class StreamContent implements Content {
     }
 
     /** Pending entries: the id, the consumer, how long ago, how often. */
-    private final class Pending implements Reply.Tokens {
+    private final class Pending implements StreamedReply.Tokens {
         private static final int ID = 0;
         private static final int TIMES = 3;
         private final Group group;
@@ -246,7 +247,7 @@ final class StreamContent implements Content {
                 return;
             }
             if (index == ID) {
-                group.after = "(" + NodeReads.text(bytes);
+                group.after = "(" + ReadConnection.text(bytes);
                 id = copy(bytes);
             } else {
                 owner = copy(bytes);
@@ -258,12 +259,12 @@ final class StreamContent implements Content {
             if (index == TIMES) {
                 owned().end(Part.OWNER);
                 owned().body(number).end(Part.PENDING);
-                feed.delivered(number);
+                hasher.delivered(number);
             }
         }
 
-        private Feed owned() {
-            return feed.name(ByteBuffer.wrap(group.name))
+        private ElementHasher owned() {
+            return hasher.name(ByteBuffer.wrap(group.name))
                     .name(ByteBuffer.wrap(id))
                     .body(ByteBuffer.wrap(owner));
         }

@@ -11,25 +11,25 @@ final class StringContent implements Content {
     private static final int USUAL_BYTES = 1 << 10;
 
     private final byte[] key;
-    private final Feed feed;
+    private final ElementHasher hasher;
     private long at;
     private int page = FIRST_BYTES;
     private boolean more = true;
 
-    StringContent(byte[] key, Feed feed) {
+    StringContent(byte[] key, ElementHasher hasher) {
         this.key = key;
-        this.feed = feed;
+        this.hasher = hasher;
     }
 
     @Override
-    public List<Ask> next() {
-        return more ? List.of(Ask.of(this::take, "GETRANGE", key, at, at + page - 1)) : List.of();
+    public List<ReadCommand> next() {
+        return more ? List.of(ReadCommand.of(this::take, "GETRANGE", key, at, at + page - 1)) : List.of();
     }
 
     private void take(@Nullable ByteBuffer bytes, int depth, int index) {
         int length = bytes == null ? 0 : bytes.remaining();
         if (bytes != null && length > 0) {
-            feed.position(at).body(bytes).end(Part.VALUE);
+            hasher.position(at).body(bytes).end(Part.VALUE);
         }
         more = length == page;
         at += length;

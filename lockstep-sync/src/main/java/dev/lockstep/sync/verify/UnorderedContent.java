@@ -16,7 +16,7 @@ final class UnorderedContent implements Content {
     private final boolean hash;
     private final boolean fieldExpiry;
     private final Size size;
-    private final Feed feed;
+    private final ElementHasher hasher;
 
     private Object cursor = "0";
     private boolean more = true;
@@ -25,16 +25,16 @@ final class UnorderedContent implements Content {
     private List<byte[]> names = new ArrayList<>();
 
     /** @param fieldExpiry whether to ask when fields expire */
-    UnorderedContent(byte[] key, boolean hash, boolean fieldExpiry, Size size, Feed feed) {
+    UnorderedContent(byte[] key, boolean hash, boolean fieldExpiry, Size size, ElementHasher hasher) {
         this.key = key;
         this.hash = hash;
         this.fieldExpiry = hash && fieldExpiry;
         this.size = size;
-        this.feed = feed;
+        this.hasher = hasher;
     }
 
     @Override
-    public List<Ask> next() {
+    public List<ReadCommand> next() {
         if (!names.isEmpty()) {
             return List.of(expiries());
         }
@@ -43,16 +43,17 @@ final class UnorderedContent implements Content {
         }
         if (size.isSmall()) {
             more = false;
-            return List.of(Ask.of((bytes, depth, index) -> element(bytes, index), hash ? "HGETALL" : "SMEMBERS", key));
+            return List.of(
+                    ReadCommand.of((bytes, depth, index) -> element(bytes, index), hash ? "HGETALL" : "SMEMBERS", key));
         }
-        return List.of(Ask.of(this::scanned, hash ? "HSCAN" : "SSCAN", key, cursor, "COUNT", size.page()));
+        return List.of(ReadCommand.of(this::scanned, hash ? "HSCAN" : "SSCAN", key, cursor, "COUNT", size.page()));
     }
 
     private void scanned(@Nullable ByteBuffer bytes, int depth, int index) {
         if (depth == 2) {
             element(bytes, index);
         } else {
-            String next = NodeReads.text(bytes);
+            String next = ReadConnection.text(bytes);
             cursor = next;
             more = !next.equals("0");
         }
@@ -63,13 +64,13 @@ final class UnorderedContent implements Content {
             return;
         }
         if (hash && index % 2 == 1) {
-            feed.body(bytes).end(Part.VALUE);
+            hasher.body(bytes).end(Part.VALUE);
             return;
         }
         told++;
-        feed.name(bytes);
+        hasher.name(bytes);
         if (!hash) {
-            feed.end(Part.VALUE);
+            hasher.end(Part.VALUE);
         } else if (fieldExpiry) {
             byte[] name = new byte[bytes.remaining()];
             bytes.duplicate().get(name);
@@ -77,7 +78,7 @@ final class UnorderedContent implements Content {
         }
     }
 
-    private Ask expiries() {
+    private ReadCommand expiries() {
         List<byte[]> fields = names;
         names = new ArrayList<>();
         Object[] words = new Object[fields.size() + 4];
@@ -88,8 +89,8 @@ final class UnorderedContent implements Content {
         for (int i = 0; i < fields.size(); i++) {
             words[i + 4] = fields.get(i);
         }
-        return Ask.of(
-                new Reply.Tokens() {
+        return ReadCommand.of(
+                new StreamedReply.Tokens() {
                     @Override
                     public void text(@Nullable ByteBuffer bytes, int depth, int index) {}
 
@@ -97,7 +98,7 @@ final class UnorderedContent implements Content {
                     public void number(long expiresAt, int depth, int index) {
                         if (expiresAt >= 0) {
                             fieldsExpire = true;
-                            feed.name(ByteBuffer.wrap(fields.get(index)))
+                            hasher.name(ByteBuffer.wrap(fields.get(index)))
                                     .body(expiresAt)
                                     .end(Part.FIELD_EXPIRY);
                         }

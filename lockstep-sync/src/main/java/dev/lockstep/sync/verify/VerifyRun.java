@@ -69,8 +69,8 @@ final class VerifyRun implements AutoCloseable {
 
     /** @param named the databases that the URIs name; if none, those of the settings, or all that have keys */
     VerifyResult result(List<DatabasePair> named) throws InterruptedException {
-        Facts here = new Facts(source);
-        Facts there = new Facts(target);
+        SideFacts here = new SideFacts(source);
+        SideFacts there = new SideFacts(target);
         checkApart(named, here, there);
         boolean streamCounters = here.countStreams() && there.countStreams();
         Map<Integer, Long> keysHere = here.keysByDatabase();
@@ -92,13 +92,13 @@ final class VerifyRun implements AutoCloseable {
                 unsettled.get(),
                 differences,
                 unsettledKeys,
-                Facts.differences(here.functions(), there.functions()),
+                SideFacts.differences(here.functions(), there.functions()),
                 doubts,
                 elapsed());
     }
 
     /** A deployment that is compared with itself is always equal, which would hide a wrong URI. */
-    private void checkApart(List<DatabasePair> named, Facts here, Facts there) throws InterruptedException {
+    private void checkApart(List<DatabasePair> named, SideFacts here, SideFacts there) throws InterruptedException {
         boolean sameDatabases = named.stream().allMatch(pair -> pair.source() == pair.target());
         if (sameDatabases && !Collections.disjoint(here.processes(), there.processes())) {
             throw new SyncException("The " + source + " and the " + target
@@ -121,16 +121,16 @@ final class VerifyRun implements AutoCloseable {
 
     private void compare(DatabasePair pair, BothSides sides, Both<Long> totals) throws InterruptedException {
         Explanation explanation = new Explanation(sides);
-        Settler settler = new Settler(
+        SuspectJudge judge = new SuspectJudge(
                 sides,
                 settings.patience().toNanos(),
                 source.clock(),
                 (suspect, verdict) -> judged(pair, suspect, verdict, explanation));
         Future<?> settling = threads.submit(() -> {
-            settler.run();
+            judge.run();
             return null;
         });
-        Sweep ofSource = new Sweep(source, pair.source(), settings, rate, threads);
+        KeyScan ofSource = new KeyScan(source, pair.source(), settings, rate, threads);
         doubt(
                 "source",
                 await(
@@ -139,28 +139,28 @@ final class VerifyRun implements AutoCloseable {
                             List<Both<KeyState>> states = sides.states(page);
                             for (int i = 0; i < page.size(); i++) {
                                 if (isSuspect(states.get(i))) {
-                                    settler.add(page.get(i));
+                                    judge.add(page.get(i));
                                 }
                             }
                             keys.addAndGet(page.size());
                         })),
-                        now(VerifyProgress.Phase.COMPARE, pair, totals.source(), settler)));
+                        now(VerifyProgress.Phase.COMPARE, pair, totals.source(), judge)));
         compared += keys.getAndSet(0);
-        Sweep ofTarget = new Sweep(target, pair.target(), settings, rate, threads);
+        KeyScan ofTarget = new KeyScan(target, pair.target(), settings, rate, threads);
         doubt(
                 "target",
                 await(
                         settling,
                         threads.submit(() -> ofTarget.run(page -> {
                             for (byte[] key : sides.source().missing(page)) {
-                                settler.add(key);
+                                judge.add(key);
                             }
                             keys.addAndGet(page.size());
                         })),
-                        now(VerifyProgress.Phase.EXTRA, pair, totals.target(), settler)));
+                        now(VerifyProgress.Phase.EXTRA, pair, totals.target(), judge)));
         keys.set(0);
-        settler.complete();
-        await(settling, settling, now(VerifyProgress.Phase.SETTLE, pair, 0, settler));
+        judge.complete();
+        await(settling, settling, now(VerifyProgress.Phase.SETTLE, pair, 0, judge));
         source.leave(pair.source());
         target.leave(pair.target());
     }
@@ -171,9 +171,10 @@ final class VerifyRun implements AutoCloseable {
                 || !KeyState.differences(states.source(), states.target()).isEmpty();
     }
 
-    private Supplier<VerifyProgress> now(VerifyProgress.Phase phase, DatabasePair pair, long total, Settler settler) {
+    private Supplier<VerifyProgress> now(
+            VerifyProgress.Phase phase, DatabasePair pair, long total, SuspectJudge judge) {
         return () -> new VerifyProgress(
-                phase, pair.source(), keys.get(), total, differing.get(), unsettled.get(), settler.open(), elapsed());
+                phase, pair.source(), keys.get(), total, differing.get(), unsettled.get(), judge.open(), elapsed());
     }
 
     /** Waits for the work, and reports the progress meanwhile. A failure of the judge ends the wait too. */
@@ -200,7 +201,7 @@ final class VerifyRun implements AutoCloseable {
     private void doubt(String side, @Nullable BitSet overlooked) {
         if (overlooked != null && !overlooked.isEmpty()) {
             doubts.add("slots of the " + side + " were changing their owners to the end, so keys in them may have been"
-                    + " overlooked: " + Sweep.text(overlooked));
+                    + " overlooked: " + KeyScan.text(overlooked));
         }
     }
 

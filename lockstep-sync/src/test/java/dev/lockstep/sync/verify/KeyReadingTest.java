@@ -17,11 +17,11 @@ class KeyReadingTest {
 
     private final List<String> asked = new ArrayList<>();
 
-    private KeyReading<Tally> read(List<List<Object>> pages, long length) {
-        KeyReading<Tally> reading = KeyReading.of(new byte[] {'k'}, KEY, key -> new Tally(key.hash()));
+    private KeyReading<ValueDigest> read(List<List<Object>> pages, long length) {
+        KeyReading<ValueDigest> reading = KeyReading.of(new byte[] {'k'}, KEY, key -> new ValueDigest(key.hash()));
         int page = 0;
-        for (List<Ask> asks = reading.next(TRAITS); !asks.isEmpty(); asks = reading.next(TRAITS)) {
-            for (Ask ask : asks) {
+        for (List<ReadCommand> asks = reading.next(TRAITS); !asks.isEmpty(); asks = reading.next(TRAITS)) {
+            for (ReadCommand ask : asks) {
                 asked.add(ask.commandName());
                 switch (ask.commandName()) {
                     case "type" -> answer(ask, "set");
@@ -41,12 +41,12 @@ class KeyReadingTest {
         return reading;
     }
 
-    private static void answer(Ask ask, Object reply) {
+    private static void answer(ReadCommand ask, Object reply) {
         tell(ask, reply);
         ask.complete();
     }
 
-    private static void tell(Ask ask, Object reply) {
+    private static void tell(ReadCommand ask, Object reply) {
         if (reply instanceof List<?> list) {
             ask.getOutput().multi(list.size());
             list.forEach(element -> tell(ask, element));
@@ -59,7 +59,7 @@ class KeyReadingTest {
 
     @Test
     void aScanThatTellsEachMemberOnceIsEnough() {
-        KeyReading<Tally> reading = read(List.of(List.of("a", "b"), List.of(), List.of("c")), 3);
+        KeyReading<ValueDigest> reading = read(List.of(List.of("a", "b"), List.of(), List.of("c")), 3);
         assertThat(reading.elements().count(Part.VALUE)).isEqualTo(3);
         assertThat(asked).filteredOn("sscan"::equals).hasSize(3);
         assertThat(reading.isWhole()).isTrue();
@@ -67,17 +67,17 @@ class KeyReadingTest {
 
     @Test
     void aMemberThatIsToldTwiceCountsOnce() {
-        KeyReading<Tally> once = read(List.of(List.of("a", "b"), List.of("c")), 3);
+        KeyReading<ValueDigest> once = read(List.of(List.of("a", "b"), List.of("c")), 3);
         asked.clear();
-        KeyReading<Tally> twice = read(List.of(List.of("a", "b"), List.of("b", "c")), 3);
+        KeyReading<ValueDigest> twice = read(List.of(List.of("a", "b"), List.of("b", "c")), 3);
         assertThat(asked).filteredOn("sscan"::equals).hasSize(4);
         assertThat(twice.elements().sameAs(once.elements())).isTrue();
     }
 
     @Test
     void aMemberThatIsToldTwiceDoesNotStandInForAnother() {
-        KeyReading<Tally> three = read(List.of(List.of("a", "b"), List.of("c")), 3);
-        KeyReading<Tally> two = read(List.of(List.of("a", "b"), List.of("b")), 2);
+        KeyReading<ValueDigest> three = read(List.of(List.of("a", "b"), List.of("c")), 3);
+        KeyReading<ValueDigest> two = read(List.of(List.of("a", "b"), List.of("b")), 2);
         assertThat(two.elements().sameAs(three.elements())).isFalse();
         assertThat(two.elements().count(Part.VALUE)).isEqualTo(2);
     }

@@ -14,7 +14,7 @@ class KeyStateTest {
     }
 
     private static KeyState absent(long readAt) {
-        return new KeyState(KeyState.NONE, Expiry.NEVER, new Tally(new HashKey(1, 2).hash()), readAt, true);
+        return new KeyState(KeyState.NONE, Expiry.NEVER, new ValueDigest(new HashKey(1, 2).hash()), readAt, true);
     }
 
     @Test

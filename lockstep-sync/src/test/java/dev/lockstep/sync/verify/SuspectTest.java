@@ -20,8 +20,8 @@ class SuspectTest {
     private final Suspect suspect = new Suspect(new byte[] {'k'}, 10 * SECOND, 0);
 
     static KeyState state(String type, int value) {
-        Tally tally = new Tally(KEY.hash());
-        new Feed(KEY, tally)
+        ValueDigest tally = new ValueDigest(KEY.hash());
+        new ElementHasher(KEY, tally)
                 .position(0)
                 .body(ByteBuffer.wrap(new byte[] {(byte) value}))
                 .end(Part.VALUE);
@@ -112,7 +112,7 @@ class SuspectTest {
 
     @Test
     void whatCannotBeReadAsAWholeIsUnsettled() {
-        KeyState torn = new KeyState("hash", Expiry.NEVER, new Tally(KEY.hash()), 0, false);
+        KeyState torn = new KeyState("hash", Expiry.NEVER, new ValueDigest(KEY.hash()), 0, false);
         assertThat(suspect.look(torn, torn, 0, 0)).isEqualTo(AGAIN);
         assertThat(suspect.look(torn, torn, 9 * SECOND, 9 * SECOND)).isEqualTo(AGAIN);
         assertThat(suspect.look(torn, torn, 10 * SECOND, 10 * SECOND)).isEqualTo(UNSETTLED);

@@ -238,7 +238,7 @@ class VerifyKindsIT {
             AtomicReference<Future<?>> move = new AtomicReference<>();
             VerifySettings patient = VerifySettings.USUAL.withPatience(Duration.ofSeconds(60));
             try (Side side = Side.open("source", deployment(servers.uri()), resources, System::nanoTime)) {
-                BitSet doubtful = new Sweep(side, 0, patient, new RateLimit(800, System::nanoTime), threads)
+                BitSet doubtful = new KeyScan(side, 0, patient, new RateLimit(800, System::nanoTime), threads)
                         .run(page -> {
                             page.forEach(key -> seen.add(KeyText.of(key)));
                             synchronized (move) {

@@ -15,20 +15,20 @@ class VerifyPartsTest {
     @Test
     void slotsOnTheMoveAreThoseOfTheNodeItself() {
         BitSet moving = new BitSet();
-        Facts.movingSlots("""
+        SideFacts.movingSlots("""
                 07c 127.0.0.1:30004@31004 master - 0 1 4 connected 0-5460 [7->-67e]
                 67e 127.0.0.1:30002@31002 myself,master - 0 0 2 connected 5461-10922 [93-<-292] [77->-e7d]
                 """, moving);
-        assertThat(Sweep.text(moving)).isEqualTo("77, 93");
+        assertThat(KeyScan.text(moving)).isEqualTo("77, 93");
         moving.set(78);
-        assertThat(Sweep.text(moving)).isEqualTo("77-78, 93");
+        assertThat(KeyScan.text(moving)).isEqualTo("77-78, 93");
     }
 
     @Test
     void functionsAreComparedWithEveryShard() {
         Map<String, Map<String, String>> source = Map.of("a", Map.of("lib", "LUA\n1", "gone", "LUA\n2"));
-        assertThat(Facts.differences(source, source)).isEmpty();
-        assertThat(Facts.differences(source, Map.of("t", Map.of("lib", "LUA\nX", "new", "LUA\n3"))))
+        assertThat(SideFacts.differences(source, source)).isEmpty();
+        assertThat(SideFacts.differences(source, Map.of("t", Map.of("lib", "LUA\nX", "new", "LUA\n3"))))
                 .isEqualTo(List.of(
                         "library gone: missing in the target",
                         "library lib: other code in the target",

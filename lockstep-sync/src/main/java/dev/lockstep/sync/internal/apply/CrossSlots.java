@@ -2,21 +2,21 @@ package dev.lockstep.sync.internal.apply;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Effect;
 import dev.lockstep.sync.internal.command.ExpectedReply;
 import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.command.Words;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.outlet.Libraries;
-import dev.lockstep.sync.internal.outlet.Outlet;
-import dev.lockstep.sync.internal.outlet.Outlets;
 import dev.lockstep.sync.internal.outlet.Sweep;
+import dev.lockstep.sync.internal.outlet.TargetNode;
+import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.trouble.KeyDiffers;
-import dev.lockstep.sync.internal.trouble.Obstacle;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.KeyDiffersException;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashMap;
@@ -44,96 +44,96 @@ public final class CrossSlots {
         boolean isPast(int slot);
 
         /** Commits the current part, and waits for that. */
-        void commit(int slot, List<TargetCommand> commands) throws Setback, InterruptedException;
+        void commit(int slot, List<TargetCommand> commands) throws RetryLaterException, InterruptedException;
 
         /** Queues the current part, ahead of everything later in its slot. */
         void commitLater(int slot, List<TargetCommand> commands);
     }
 
-    private final Outlets outlets;
+    private final TargetNodes primaries;
     private final Supplier<BitSet> slots;
     private final Selection selection;
     private final Libraries libraries;
 
     /** @param slots of the source shard, as it has them now */
-    public CrossSlots(Outlets outlets, Supplier<BitSet> slots, Selection selection, Libraries libraries) {
+    public CrossSlots(TargetNodes primaries, Supplier<BitSet> slots, Selection selection, Libraries libraries) {
         this.selection = selection;
         this.libraries = libraries;
-        this.outlets = outlets;
+        this.primaries = primaries;
         this.slots = slots;
     }
 
-    void apply(Plan.Step.Crossing step, Parts parts) throws Setback, InterruptedException {
+    void apply(Plan.Step.Crossing step, Parts parts) throws RetryLaterException, InterruptedException {
         step.effect().acceptAcross(new Effect.AcrossVisitor() {
             @Override
-            public void visit(Effect.Relocation relocation) throws Setback, InterruptedException {
+            public void visit(Effect.Relocation relocation) throws RetryLaterException, InterruptedException {
                 relocate(relocation, parts);
             }
 
             @Override
-            public void visit(Effect.Transfer transfer) throws Setback, InterruptedException {
+            public void visit(Effect.Transfer transfer) throws RetryLaterException, InterruptedException {
                 transfer(transfer, parts);
             }
 
             @Override
-            public void visit(Effect.Computation computation) throws Setback, InterruptedException {
+            public void visit(Effect.Computation computation) throws RetryLaterException, InterruptedException {
                 compute(computation, parts);
             }
 
             @Override
-            public void visit(Effect.Flush flush) throws Setback, InterruptedException {
+            public void visit(Effect.Flush flush) throws RetryLaterException, InterruptedException {
                 flush(slots.get(), flush.allDatabases() ? -1 : step.database(), parts);
             }
 
             @Override
-            public void visit(Effect.FlushSlots flush) throws Setback, InterruptedException {
+            public void visit(Effect.FlushSlots flush) throws RetryLaterException, InterruptedException {
                 BitSet some = SlotSets.of(flush.slots());
                 some.and(slots.get());
                 flush(some, -1, parts);
             }
 
             @Override
-            public void visit(Effect.Functions functions) throws Setback, InterruptedException {
+            public void visit(Effect.Functions functions) throws RetryLaterException, InterruptedException {
                 libraries.changed();
-                for (Outlet outlet : outlets.all()) {
-                    change(functions, outlet);
+                for (TargetNode primary : primaries.all()) {
+                    change(functions, primary);
                 }
             }
         });
     }
 
     /** A slot that holds a later write has been flushed already. Any other slot can safely be flushed again. */
-    private void flush(BitSet which, int database, Parts parts) throws Setback, InterruptedException {
+    private void flush(BitSet which, int database, Parts parts) throws RetryLaterException, InterruptedException {
         parts.next(0);
         BitSet left = (BitSet) which.clone();
         for (int slot = left.nextSetBit(0); slot >= 0; slot = left.nextSetBit(slot + 1)) {
-            if (parts.isPast(outlets.isSharded() ? slot : 0)) {
+            if (parts.isPast(primaries.isSharded() ? slot : 0)) {
                 left.clear(slot);
             }
         }
-        new Sweep(outlets, left, selection).all(database);
+        new Sweep(primaries, left, selection).all(database);
     }
 
     /** A slot that supplies a value must not be past this step, since the value may have changed. */
     private static void present(Parts parts, int slot) {
         if (parts.isPast(slot)) {
-            throw new KeyDiffers("a failover of the target took back what had come from another slot");
+            throw new KeyDiffersException("a failover of the target took back what had come from another slot");
         }
     }
 
-    private void relocate(Effect.Relocation relocation, Parts parts) throws Setback, InterruptedException {
+    private void relocate(Effect.Relocation relocation, Parts parts) throws RetryLaterException, InterruptedException {
         Effect.SlotKey from = relocation.from();
         Effect.SlotKey to = relocation.to();
         if (parts.next(to.slot())) {
             present(parts, from.slot());
             Replies node = at(from.slot());
             long clock = node.expiries().clock(node);
-            Words expiry = node.expiries().about(from.bytes());
+            CommandWords expiry = node.expiries().about(from.bytes());
             CompletableFuture<Reply> expires = node.send(expiry);
             byte[] value = Replies.bytes(node.ask(dump(from.bytes())));
             long time = node.expiries().of(node.await(expires, expiry), clock);
             if (value == null) {
-                throw new KeyDiffers("the key that is renamed or copied is not there");
+                throw new KeyDiffersException("the key that is renamed or copied is not there");
             }
             parts.commit(
                     to.slot(),
@@ -150,7 +150,7 @@ public final class CrossSlots {
         }
     }
 
-    private void transfer(Effect.Transfer transfer, Parts parts) throws Setback, InterruptedException {
+    private void transfer(Effect.Transfer transfer, Parts parts) throws RetryLaterException, InterruptedException {
         if (parts.next(transfer.toSlot())) {
             present(parts, transfer.fromSlot());
             byte[] element = transfer.element();
@@ -158,7 +158,7 @@ public final class CrossSlots {
                 element = Replies.bytes(at(transfer.fromSlot()).ask(transfer.peek()));
             }
             if (element == null) {
-                throw new KeyDiffers("there is nothing to be moved from one list to another");
+                throw new KeyDiffersException("there is nothing to be moved from one list to another");
             }
             parts.commit(transfer.toSlot(), List.of(new TargetCommand(0, transfer.put(element), ExpectedReply.ANY)));
         }
@@ -167,14 +167,14 @@ public final class CrossSlots {
         }
     }
 
-    private void compute(Effect.Computation computation, Parts parts) throws Setback, InterruptedException {
+    private void compute(Effect.Computation computation, Parts parts) throws RetryLaterException, InterruptedException {
         if (!parts.next(computation.slot())) {
             return;
         }
         List<TargetCommand> commands = new ArrayList<>();
         List<TargetCommand> removals = new ArrayList<>();
         Map<Integer, byte[]> names = new HashMap<>();
-        Words words = computation.words();
+        CommandWords words = computation.words();
         List<CompletableFuture<Reply>> values = new ArrayList<>();
         for (int place : computation.strangers()) {
             present(parts, words.slot(place));
@@ -195,10 +195,11 @@ public final class CrossSlots {
         parts.commit(computation.slot(), commands);
     }
 
-    private void change(Effect.Functions functions, Outlet outlet) throws Setback, InterruptedException {
+    private void change(Effect.Functions functions, TargetNode primary)
+            throws RetryLaterException, InterruptedException {
         try {
-            outlet.replies().ask(functions.words());
-        } catch (Obstacle e) {
+            primary.replies().ask(functions.words());
+        } catch (OperatorNeededException e) {
             if (!functions.mayFail()) {
                 throw e;
             }
@@ -206,14 +207,14 @@ public final class CrossSlots {
     }
 
     private Replies at(int slot) {
-        return outlets.of(slot).replies();
+        return primaries.of(slot).replies();
     }
 
-    private static Words dump(byte[] key) {
-        return Words.of(ascii("DUMP"), key);
+    private static CommandWords dump(byte[] key) {
+        return CommandWords.of(ascii("DUMP"), key);
     }
 
     private static TargetCommand applied(byte[]... words) {
-        return new TargetCommand(0, Words.of(words), ExpectedReply.ANY);
+        return new TargetCommand(0, CommandWords.of(words), ExpectedReply.ANY);
     }
 }

@@ -2,14 +2,14 @@ package dev.lockstep.sync.internal.apply;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
-import dev.lockstep.sync.internal.command.Words;
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.outlet.Replicated;
+import dev.lockstep.sync.internal.outlet.ReplicaWait;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.trouble.Obstacle;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
@@ -17,7 +17,7 @@ import java.util.List;
 import java.util.function.LongSupplier;
 
 /**
- * Stores the {@link Doubts} of one source shard in the target. Confined to one thread.
+ * Stores the {@link KeysInDoubt} of one source shard in the target. Confined to one thread.
  *
  * <p>Each member of the set {@link OwnKeys#DOUBTS} is the number of the source shard, the database and the key.
  */
@@ -26,20 +26,20 @@ public final class DoubtStore {
     private static final int TOGETHER = 1_000;
 
     private final Replies records;
-    private final Replicated replicated;
+    private final ReplicaWait replicated;
     private final LongSupplier clock;
     private final byte[] lane;
 
-    public DoubtStore(Replies records, Replicated replicated, LongSupplier clock, int lane) {
+    public DoubtStore(Replies records, ReplicaWait replicated, LongSupplier clock, int lane) {
         this.records = records;
         this.replicated = replicated;
         this.clock = clock;
         this.lane = ascii(lane + " ");
     }
 
-    public List<DatabaseKey> read() throws Setback, InterruptedException {
+    public List<DatabaseKey> read() throws RetryLaterException, InterruptedException {
         List<DatabaseKey> keys = new ArrayList<>();
-        for (Reply each : Replies.elements(records.ask(Words.of("SMEMBERS", OwnKeys.DOUBTS)))) {
+        for (Reply each : Replies.elements(records.ask(CommandWords.of("SMEMBERS", OwnKeys.DOUBTS)))) {
             byte[] text = Replies.bytes(each);
             if (text != null && Arrays.mismatch(text, lane) == lane.length) {
                 keys.add(parse(text));
@@ -59,7 +59,7 @@ public final class DoubtStore {
                     Integer.parseInt(database),
                     Arrays.copyOfRange(text, Math.min(space + 1, text.length), text.length));
         } catch (NumberFormatException e) {
-            throw new Obstacle(
+            throw new OperatorNeededException(
                     "The set " + OwnKeys.DOUBTS + " in the target has a member that no copy has written. Delete the"
                             + " keys that begin with " + OwnKeys.PREFIX + " for a new full copy");
         }
@@ -77,7 +77,7 @@ public final class DoubtStore {
     }
 
     /** Stores the new keys in doubt, so that they survive a crash and a failover of the target. */
-    void keep(Doubts doubts) throws Setback, InterruptedException {
+    void keep(KeysInDoubt doubts) throws RetryLaterException, InterruptedException {
         List<DatabaseKey> some = doubts.unwritten();
         if (!some.isEmpty()) {
             change("SADD", some);
@@ -86,20 +86,20 @@ public final class DoubtStore {
     }
 
     /** Removes repaired keys from the set, once the replicas have their new values. */
-    public void forget(List<DatabaseKey> mended) throws Setback, InterruptedException {
-        if (!mended.isEmpty()) {
+    public void forget(List<DatabaseKey> repaired) throws RetryLaterException, InterruptedException {
+        if (!repaired.isEmpty()) {
             replicated.await(clock);
-            change("SREM", mended);
+            change("SREM", repaired);
         }
     }
 
-    private void change(String command, List<DatabaseKey> keys) throws Setback, InterruptedException {
+    private void change(String command, List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
         for (int from = 0; from < keys.size(); from += TOGETHER) {
             List<byte[]> words = new ArrayList<>();
             words.add(ascii(command));
             words.add(ascii(OwnKeys.DOUBTS));
             keys.subList(from, Math.min(keys.size(), from + TOGETHER)).forEach(key -> words.add(text(key)));
-            records.ask(Words.of(words.toArray(byte[][]::new)));
+            records.ask(CommandWords.of(words.toArray(byte[][]::new)));
         }
     }
 }

@@ -2,14 +2,14 @@ package dev.lockstep.sync.internal.apply;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.SearchCommands;
 import dev.lockstep.sync.internal.command.Unit;
-import dev.lockstep.sync.internal.command.Words;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.source.SourceReader;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -48,10 +48,10 @@ public final class ForeignCommands {
     }
 
     /** The same unit with the default name of each command. */
-    Unit underDefaultNames(Unit unit) throws Setback, InterruptedException {
+    Unit underDefaultNames(Unit unit) throws RetryLaterException, InterruptedException {
         Unit named = unit;
         for (int i = 0; i < unit.count(); i++) {
-            Words words = unit.command(i);
+            CommandWords words = unit.command(i);
             if (ReplicatedCommand.of(words) == null && SearchCommands.called(words) == null) {
                 String called = factsOf(words.name()).called();
                 named = called.equals(words.name()) ? named : named.with(i, words.with(0, ascii(called)));
@@ -62,7 +62,7 @@ public final class ForeignCommands {
 
     /** The keys of a command; empty if it is known to change none; null if the source cannot name any. */
     @Nullable
-    List<byte[]> keys(Words words) throws Setback, InterruptedException {
+    List<byte[]> keys(CommandWords words) throws RetryLaterException, InterruptedException {
         ReplicatedCommand command = ReplicatedCommand.of(words);
         if (command != null) {
             return Arrays.stream(command.keys().of(words))
@@ -89,7 +89,7 @@ public final class ForeignCommands {
         return keys;
     }
 
-    private Facts factsOf(String name) throws Setback, InterruptedException {
+    private Facts factsOf(String name) throws RetryLaterException, InterruptedException {
         Facts facts = known.get(name);
         if (facts == null) {
             facts = ask(name);
@@ -98,8 +98,8 @@ public final class ForeignCommands {
         return facts;
     }
 
-    private Facts ask(String name) throws Setback, InterruptedException {
-        List<Reply> told = Replies.elements(source.ask(Words.of("COMMAND", "INFO", name)));
+    private Facts ask(String name) throws RetryLaterException, InterruptedException {
+        List<Reply> told = Replies.elements(source.ask(CommandWords.of("COMMAND", "INFO", name)));
         List<Reply> facts = told.isEmpty() ? List.of() : Replies.elements(told.get(0));
         if (facts.size() < 6) {
             return new Facts(name, NONE);
@@ -116,14 +116,14 @@ public final class ForeignCommands {
         return (int) Replies.number(reply, 0);
     }
 
-    private @Nullable List<byte[]> keysOfOne(Words words) throws Setback, InterruptedException {
+    private @Nullable List<byte[]> keysOfOne(CommandWords words) throws RetryLaterException, InterruptedException {
         byte[][] question = new byte[words.count() + 2][];
         question[0] = COMMAND;
         question[1] = GETKEYS;
         for (int i = 0; i < words.count(); i++) {
             question[i + 2] = words.bytes(i);
         }
-        List<byte[]> keys = Replies.elements(source.ask(Words.of(question))).stream()
+        List<byte[]> keys = Replies.elements(source.ask(CommandWords.of(question))).stream()
                 .map(Replies::bytes)
                 .filter(key -> key != null)
                 .toList();

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.apply;
 
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Effect;
 import dev.lockstep.sync.internal.command.EffectDecision;
 import dev.lockstep.sync.internal.command.ExpectedReply;
@@ -9,16 +10,15 @@ import dev.lockstep.sync.internal.command.SelectionDecision;
 import dev.lockstep.sync.internal.command.SlotCommand;
 import dev.lockstep.sync.internal.command.TargetShape;
 import dev.lockstep.sync.internal.command.Unit;
-import dev.lockstep.sync.internal.command.Words;
 import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.outlet.ExpiryGrace;
 import dev.lockstep.sync.internal.rdb.DumpPayload;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.spool.ArrivalTimes;
-import dev.lockstep.sync.internal.trouble.Obstacle;
-import dev.lockstep.sync.internal.trouble.Setback;
-import dev.lockstep.sync.internal.trouble.SourceMoved;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.trouble.SlotsMovedException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -73,11 +73,11 @@ public final class Planner {
     @FunctionalInterface
     interface Others {
         /** Returns whether it has handled the command, which is then skipped. */
-        boolean take(int database, Words command) throws Setback, InterruptedException;
+        boolean take(int database, CommandWords command) throws RetryLaterException, InterruptedException;
     }
 
-    /** @throws Obstacle if the unit has a command that cannot be applied */
-    Plan plan(Unit unit, Others others) throws Setback, InterruptedException {
+    /** @throws OperatorNeededException if the unit has a command that cannot be applied */
+    Plan plan(Unit unit, Others others) throws RetryLaterException, InterruptedException {
         if (unit.to() > arrived.to()) {
             arrived = arrivals.of(unit.to());
         }
@@ -107,7 +107,7 @@ public final class Planner {
             this.others = others;
         }
 
-        Plan plan(long sentAt) throws Setback, InterruptedException {
+        Plan plan(long sentAt) throws RetryLaterException, InterruptedException {
             for (int i = 0; i < unit.count(); i++) {
                 database = unit.database(i);
                 SelectionDecision.Left left = SelectionDecision.of(unit.command(i), database, selection);
@@ -201,11 +201,11 @@ public final class Planner {
 
         @Override
         public void visit(Effect.SlotNews news) {
-            throw new SourceMoved("the source moves whole slots at once (offset " + unit.to() + ")");
+            throw new SlotsMovedException("the source moves whole slots at once (offset " + unit.to() + ")");
         }
 
         @Override
-        public void visit(Effect.Unsaid unknown) throws Setback, InterruptedException {
+        public void visit(Effect.Unknown unknown) throws RetryLaterException, InterruptedException {
             if (!others.take(database, unknown.words())) {
                 throw stop(unknown.reason());
             }
@@ -228,17 +228,18 @@ public final class Planner {
             }
         }
 
-        private Obstacle stop(String reason) {
-            return new Obstacle("The copy stops before offset " + unit.to() + " of the source's stream: " + reason);
+        private OperatorNeededException stop(String reason) {
+            return new OperatorNeededException(
+                    "The copy stops before offset " + unit.to() + " of the source's stream: " + reason);
         }
 
         private void add(SlotCommand command, ExpectedReply expected) {
             if (target.sharded() && database != 0) {
-                throw new Obstacle("The source writes to database " + database
+                throw new OperatorNeededException("The source writes to database " + database
                         + ", and a Redis Cluster has database 0 only; copy to a target that is no cluster");
             }
             if (database >= target.databases()) {
-                throw new Obstacle("The source writes to database " + database + ", and the target has "
+                throw new OperatorNeededException("The source writes to database " + database + ", and the target has "
                         + target.databases() + ". Set databases in its configuration to more");
             }
             if (database == 0 && isOwn(command)) {
@@ -278,8 +279,8 @@ public final class Planner {
     private byte[] form(byte[] payload, String what) {
         try {
             return DumpPayload.forTarget(payload, format);
-        } catch (Obstacle e) {
-            throw new Obstacle("The copy stops before a RESTORE of " + what + ": " + e.getMessage(), e);
+        } catch (OperatorNeededException e) {
+            throw new OperatorNeededException("The copy stops before a RESTORE of " + what + ": " + e.getMessage(), e);
         }
     }
 
@@ -299,7 +300,7 @@ public final class Planner {
         if (swap.one() != swap.other() && (swap.one() == 0 || swap.other() == 0)) {
             int away = Math.max(swap.one(), swap.other());
             OwnKeys.UNSHARDED.forEach(
-                    key -> into.add(new TargetCommand(away, Words.of("MOVE", key, "0"), ExpectedReply.ANY)));
+                    key -> into.add(new TargetCommand(away, CommandWords.of("MOVE", key, "0"), ExpectedReply.ANY)));
         }
     }
 }

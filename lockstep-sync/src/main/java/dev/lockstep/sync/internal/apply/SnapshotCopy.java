@@ -3,8 +3,8 @@ package dev.lockstep.sync.internal.apply;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.outlet.ExpiryGrace;
 import dev.lockstep.sync.internal.outlet.Libraries;
-import dev.lockstep.sync.internal.outlet.Outlet;
-import dev.lockstep.sync.internal.outlet.Route;
+import dev.lockstep.sync.internal.outlet.SlotRouting;
+import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.rdb.RdbSplitter;
 import dev.lockstep.sync.internal.rdb.RdbString;
@@ -12,8 +12,8 @@ import dev.lockstep.sync.internal.rdb.RdbType;
 import dev.lockstep.sync.internal.rdb.RestoreStamp;
 import dev.lockstep.sync.internal.rdb.SnapshotBytes;
 import dev.lockstep.sync.internal.rdb.SnapshotFacts;
-import dev.lockstep.sync.internal.trouble.Obstacle;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.KeySlot;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -48,18 +48,18 @@ public final class SnapshotCopy {
         default void library(@Nullable String name) {}
 
         /** Everything before this place has been answered. */
-        void marked(long place) throws Setback, InterruptedException;
+        void marked(long place) throws RetryLaterException, InterruptedException;
     }
 
-    private final Route route;
+    private final SlotRouting route;
     private final RdbFormat target;
     private final Map<RdbType, RestoreStamp> stamps = new EnumMap<>(RdbType.class);
     private final RdbSplitter splitter;
-    private final Map<Outlet, NodeWriter> writers = new LinkedHashMap<>();
+    private final Map<TargetNode, SnapshotWriter> writers = new LinkedHashMap<>();
     private final int databases;
     private final Selection selection;
     /** The writer that was used last. */
-    private @Nullable NodeWriter latest;
+    private @Nullable SnapshotWriter latest;
 
     private long keys;
 
@@ -68,7 +68,8 @@ public final class SnapshotCopy {
      * @param databases how many the target has
      * @param selection keys outside it are skipped, as if the snapshot lacked them
      */
-    public SnapshotCopy(SnapshotBytes snapshot, Route route, RdbFormat target, int databases, Selection selection) {
+    public SnapshotCopy(
+            SnapshotBytes snapshot, SlotRouting route, RdbFormat target, int databases, Selection selection) {
         this.selection = selection;
         this.databases = databases;
         this.route = route;
@@ -89,9 +90,9 @@ public final class SnapshotCopy {
     /**
      * Copies everything after the mark, and waits for bytes that have not arrived.
      *
-     * @throws Obstacle if the target cannot take a value, or the snapshot is damaged
+     * @throws OperatorNeededException if the target cannot take a value, or the snapshot is damaged
      */
-    public void run(long mark, Watch watch) throws IOException, InterruptedException, Setback {
+    public void run(long mark, Watch watch) throws IOException, InterruptedException, RetryLaterException {
         try {
             for (RdbSplitter.Item item = splitter.next(); item != RdbSplitter.Item.END; item = splitter.next()) {
                 boolean isKey = item == RdbSplitter.Item.KEY;
@@ -115,11 +116,11 @@ public final class SnapshotCopy {
                     watch.marked(Math.max(mark, answered()));
                 }
             }
-            for (Outlet outlet : route.all()) {
-                writer(outlet).end(splitter.position());
+            for (TargetNode primary : route.all()) {
+                writer(primary).end(splitter.position());
             }
         } finally {
-            writers.values().forEach(NodeWriter::discard);
+            writers.values().forEach(SnapshotWriter::discard);
         }
     }
 
@@ -130,21 +131,22 @@ public final class SnapshotCopy {
                         splitter.db(), Arrays.copyOfRange(key.data(), key.from(), key.from() + key.length()));
     }
 
-    private void carry() throws IOException, InterruptedException, Setback {
+    private void carry() throws IOException, InterruptedException, RetryLaterException {
         RestoreStamp stamp = stamps.computeIfAbsent(splitter.value().type(), type -> RestoreStamp.of(type, target));
         RdbString key = splitter.key();
         String refusal = splitter.value().refusal(stamp);
         if (refusal != null) {
-            throw new Obstacle("The key '" + SnapshotKeys.shown(key) + "' (database " + splitter.db()
+            throw new OperatorNeededException("The key '" + SnapshotKeys.shown(key) + "' (database " + splitter.db()
                     + ") cannot be copied: " + refusal);
         }
         if (route.isSharded() && splitter.db() != 0) {
-            throw new Obstacle("The key '" + SnapshotKeys.shown(key) + "' is in database " + splitter.db()
-                    + ", and a Redis Cluster has database 0 only; copy to a target that is no cluster");
+            throw new OperatorNeededException("The key '" + SnapshotKeys.shown(key) + "' is in database "
+                    + splitter.db() + ", and a Redis Cluster has database 0 only; copy to a target that is no cluster");
         }
         if (splitter.db() >= databases) {
-            throw new Obstacle("The key '" + SnapshotKeys.shown(key) + "' is in database " + splitter.db()
-                    + ", and the target has " + databases + ". Set databases in its configuration to more");
+            throw new OperatorNeededException(
+                    "The key '" + SnapshotKeys.shown(key) + "' is in database " + splitter.db()
+                            + ", and the target has " + databases + ". Set databases in its configuration to more");
         }
         int slot = route.isSharded() ? KeySlot.of(key.data(), key.from(), key.length()) : 0;
         long expireAt = splitter.expireAt();
@@ -152,10 +154,10 @@ public final class SnapshotCopy {
                 .key(splitter.db(), slot, key, splitter.value(), stamp, expireAt < 0 ? -1 : graced(key, expireAt));
     }
 
-    private NodeWriter writer(Outlet outlet) {
-        NodeWriter writer = latest;
-        if (writer == null || writer.outlet() != outlet) {
-            writer = writers.computeIfAbsent(outlet, NodeWriter::new);
+    private SnapshotWriter writer(TargetNode primary) {
+        SnapshotWriter writer = latest;
+        if (writer == null || writer.primary() != primary) {
+            writer = writers.computeIfAbsent(primary, SnapshotWriter::new);
             latest = writer;
         }
         return writer;
@@ -164,28 +166,28 @@ public final class SnapshotCopy {
     private long graced(RdbString key, long expireAt) {
         try {
             return ExpiryGrace.graced(expireAt);
-        } catch (Obstacle e) {
-            throw new Obstacle(
+        } catch (OperatorNeededException e) {
+            throw new OperatorNeededException(
                     "The key '" + SnapshotKeys.shown(key) + "' (database " + splitter.db() + ") cannot be copied: "
                             + e.getMessage(),
                     e);
         }
     }
 
-    private void carryFunctions() throws IOException, InterruptedException, Setback {
+    private void carryFunctions() throws IOException, InterruptedException, RetryLaterException {
         RestoreStamp stamp = RestoreStamp.of(splitter.value().type(), target);
         if (!stamp.crosses()) {
-            throw new Obstacle("The function libraries cannot be copied: " + stamp.refusal());
+            throw new OperatorNeededException("The function libraries cannot be copied: " + stamp.refusal());
         }
-        for (Outlet outlet : route.all()) {
-            writer(outlet).functions(splitter.value(), stamp);
+        for (TargetNode primary : route.all()) {
+            writer(primary).functions(splitter.value(), stamp);
         }
     }
 
     /** The position before which all commands are answered. */
     private long answered() {
         long place = splitter.position();
-        for (NodeWriter writer : writers.values()) {
+        for (SnapshotWriter writer : writers.values()) {
             place = writer.answered(place);
         }
         return place;

@@ -1,18 +1,18 @@
 package dev.lockstep.sync.internal.apply;
 
 import dev.lockstep.sync.internal.command.CommandStream;
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Effect;
 import dev.lockstep.sync.internal.command.ExpectedReply;
 import dev.lockstep.sync.internal.command.PlainForm;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.Unit;
-import dev.lockstep.sync.internal.command.Words;
-import dev.lockstep.sync.internal.custody.Gate;
+import dev.lockstep.sync.internal.custody.SlotGate;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
-import dev.lockstep.sync.internal.trouble.Divergence;
-import dev.lockstep.sync.internal.trouble.KeyDiffers;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.DivergenceException;
+import dev.lockstep.sync.internal.trouble.KeyDiffersException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
@@ -36,7 +36,7 @@ public final class StreamCopy {
     @FunctionalInterface
     public interface Ahead {
         /** These units, at least one, are about to be taken. */
-        void read(List<Unit> units) throws Setback, InterruptedException;
+        void read(List<Unit> units) throws RetryLaterException, InterruptedException;
     }
 
     private final UnitsAhead ahead;
@@ -44,10 +44,10 @@ public final class StreamCopy {
     private final CrossSlots crossSlots;
     private final ApplyQueue queue;
     private final TransactionSender sender;
-    private final Doubts doubts;
+    private final KeysInDoubt doubts;
 
     private final Ahead watcher;
-    private final @Nullable Gate gate;
+    private final @Nullable SlotGate gate;
     private final ForeignCommands foreign;
     /** The database that is selected from an offset on. */
     private final TreeMap<Long, Integer> databases = new TreeMap<>();
@@ -66,9 +66,9 @@ public final class StreamCopy {
             Planner planner,
             CrossSlots crossSlots,
             TransactionSender sender,
-            Doubts doubts,
+            KeysInDoubt doubts,
             Ahead watcher,
-            @Nullable Gate gate,
+            @Nullable SlotGate gate,
             ForeignCommands foreign) {
         this.planner = planner;
         this.crossSlots = crossSlots;
@@ -113,7 +113,7 @@ public final class StreamCopy {
      *
      * @param patient whether it waits a little for something to arrive
      */
-    public void turn(boolean patient) throws Setback, InterruptedException, IOException {
+    public void turn(boolean patient) throws RetryLaterException, InterruptedException, IOException {
         boolean waits = !queue.isEmpty();
         if (queue.bytes() < QUEUED_BYTES && queue.units() < QUEUED_UNITS) {
             takeAll(ahead.read(QUEUED_BYTES - queue.bytes(), waits || !patient ? 0 : IDLE_WAIT_NANOS));
@@ -121,7 +121,7 @@ public final class StreamCopy {
         sender.turn();
     }
 
-    private void takeAll(List<Unit> units) throws Setback, InterruptedException {
+    private void takeAll(List<Unit> units) throws RetryLaterException, InterruptedException {
         if (!units.isEmpty()) {
             watcher.read(units);
             sender.storeDoubts();
@@ -133,11 +133,11 @@ public final class StreamCopy {
     }
 
     /** Applies all that has been read. */
-    public void drain() throws Setback, InterruptedException {
+    public void drain() throws RetryLaterException, InterruptedException {
         sender.drain(null);
     }
 
-    private void take(Unit unit) throws Setback, InterruptedException {
+    private void take(Unit unit) throws RetryLaterException, InterruptedException {
         units++;
         taken = unit.to();
         if (databases.lastEntry().getValue() != unit.databaseAfter()) {
@@ -154,7 +154,7 @@ public final class StreamCopy {
                 return;
             }
             if (!planner.isGraceful() && gate.hasWaitedLong()) {
-                throw new Setback("what waited for another source shard is late now");
+                throw new RetryLaterException("what waited for another source shard is late now");
             }
         }
         if (plan.isLocal()) {
@@ -166,7 +166,7 @@ public final class StreamCopy {
     }
 
     /** Puts the keys of an unknown command in doubt, so that they are read again at the source. */
-    private boolean takeForeign(int database, Words command) throws Setback, InterruptedException {
+    private boolean takeForeign(int database, CommandWords command) throws RetryLaterException, InterruptedException {
         List<byte[]> keys = foreign.keys(command);
         if (keys != null) {
             keys.forEach(key -> doubts.add(DatabaseKey.of(database, key)));
@@ -200,7 +200,7 @@ public final class StreamCopy {
         });
     }
 
-    private void takeSteps(Unit unit, Plan plan) throws Setback, InterruptedException {
+    private void takeSteps(Unit unit, Plan plan) throws RetryLaterException, InterruptedException {
         Steps steps = new Steps();
         int left = plan.steps().size();
         for (Plan.Step step : plan.steps()) {
@@ -215,18 +215,18 @@ public final class StreamCopy {
         queue.add(unit.to(), Map.of());
     }
 
-    private void cross(Plan.Step.Crossing crossing, Steps steps) throws Setback, InterruptedException {
+    private void cross(Plan.Step.Crossing crossing, Steps steps) throws RetryLaterException, InterruptedException {
         Effect.Keyed keyed = crossing.effect().keyed();
         sender.drain(keyed == null ? null : keyed.slots());
-        Words words = keyed == null ? null : keyed.words();
+        CommandWords words = keyed == null ? null : keyed.words();
         if (words != null && doubts.follow(crossing.database(), words)) {
             return;
         }
         try {
             crossSlots.apply(crossing, steps);
-        } catch (KeyDiffers e) {
+        } catch (KeyDiffersException e) {
             if (words == null) {
-                throw new Divergence(String.valueOf(e.getMessage()));
+                throw new DivergenceException(String.valueOf(e.getMessage()));
             }
             doubts.report(
                     new TargetCommand(crossing.database(), words, ExpectedReply.ANY),
@@ -256,7 +256,7 @@ public final class StreamCopy {
         }
 
         @Override
-        public void commit(int slot, List<TargetCommand> commands) throws Setback, InterruptedException {
+        public void commit(int slot, List<TargetCommand> commands) throws RetryLaterException, InterruptedException {
             commitLater(slot, commands);
             sender.drain(Set.of(slot));
         }

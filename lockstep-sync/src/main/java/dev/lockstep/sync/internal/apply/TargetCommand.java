@@ -1,13 +1,13 @@
 package dev.lockstep.sync.internal.apply;
 
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.ExpectedReply;
-import dev.lockstep.sync.internal.command.Words;
 import dev.lockstep.sync.internal.server.Reply;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** A command for one database of the target, with the reply that an equal target gives. */
-record TargetCommand(int database, Words words, ExpectedReply expected) {
+record TargetCommand(int database, CommandWords words, ExpectedReply expected) {
 
     /**
      * A reply that shows that the target differs.

@@ -1,14 +1,14 @@
 package dev.lockstep.sync.internal.apply;
 
-import dev.lockstep.sync.internal.outlet.Outlet;
-import dev.lockstep.sync.internal.outlet.Outlets;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.outlet.TargetNode;
+import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.server.PassingErrors;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.trouble.Divergence;
-import dev.lockstep.sync.internal.trouble.Obstacle;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.DivergenceException;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import io.netty.buffer.ByteBuf;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -35,26 +35,26 @@ public final class TransactionSender {
             @Nullable String trouble) {}
 
     private final ApplyQueue queue;
-    private final Outlets outlets;
-    private final Doubts doubts;
+    private final TargetNodes primaries;
+    private final KeysInDoubt doubts;
     private final DoubtStore kept;
     private final Consumer<String> diverged;
     private final byte[] field;
     private final long copyId;
     private final LinkedBlockingQueue<Ending> endings = new LinkedBlockingQueue<>();
-    private final Map<Outlet, Integer> underWay = new HashMap<>();
-    private final Set<Outlet> busy = new HashSet<>();
+    private final Map<TargetNode, Integer> underWay = new HashMap<>();
+    private final Set<TargetNode> busy = new HashSet<>();
 
     /** @param diverged called at once, on an event loop, if a transaction failed and its effect is unknown */
     public TransactionSender(
             ApplyQueue queue,
-            Outlets outlets,
+            TargetNodes primaries,
             ShardRecord record,
-            Doubts doubts,
+            KeysInDoubt doubts,
             DoubtStore kept,
             Consumer<String> diverged) {
         this.queue = queue;
-        this.outlets = outlets;
+        this.primaries = primaries;
         this.doubts = doubts;
         this.kept = kept;
         this.diverged = diverged;
@@ -67,7 +67,7 @@ public final class TransactionSender {
     }
 
     /** Sends what may be sent; waits a little for answers if some are due. */
-    void turn() throws Setback, InterruptedException {
+    void turn() throws RetryLaterException, InterruptedException {
         sendAll();
         if (!busy.isEmpty()) {
             settleAll();
@@ -77,7 +77,7 @@ public final class TransactionSender {
     }
 
     /** Continues until these slots have nothing queued; all slots if null. */
-    void drain(@Nullable Set<Integer> slots) throws Setback, InterruptedException {
+    void drain(@Nullable Set<Integer> slots) throws RetryLaterException, InterruptedException {
         while (slots == null ? !queue.isEmpty() : !queue.isEmpty(slots)) {
             sendAll();
             settleAll();
@@ -86,7 +86,7 @@ public final class TransactionSender {
     }
 
     /** Processes the finished transactions; waits a little if there is none. */
-    private void settleAll() throws Setback, InterruptedException {
+    private void settleAll() throws RetryLaterException, InterruptedException {
         Ending ending = endings.poll(REPLY_WAIT_NANOS, TimeUnit.NANOSECONDS);
         for (; ending != null; ending = endings.poll()) {
             settle(ending);
@@ -94,32 +94,33 @@ public final class TransactionSender {
         storeDoubts();
     }
 
-    void storeDoubts() throws Setback, InterruptedException {
+    void storeDoubts() throws RetryLaterException, InterruptedException {
         kept.keep(doubts);
     }
 
-    private void checkOutlets() throws Setback {
-        for (Outlet outlet : outlets.all()) {
-            outlet.check();
+    private void checkOutlets() throws RetryLaterException {
+        for (TargetNode primary : primaries.all()) {
+            primary.check();
         }
     }
 
-    private void sendAll() throws Setback, InterruptedException {
-        for (Outlet outlet : outlets.all()) {
-            if (!busy.contains(outlet)) {
-                List<ApplyQueue.Transaction> taken = queue.take(slot -> outlets.owns(outlet, slot), BATCH_BYTES);
+    private void sendAll() throws RetryLaterException, InterruptedException {
+        for (TargetNode primary : primaries.all()) {
+            if (!busy.contains(primary)) {
+                List<ApplyQueue.Transaction> taken = queue.take(slot -> primaries.owns(primary, slot), BATCH_BYTES);
                 if (!taken.isEmpty()) {
-                    send(outlet, taken);
+                    send(primary, taken);
                 }
             }
         }
     }
 
-    private void send(Outlet outlet, List<ApplyQueue.Transaction> transactions) throws Setback, InterruptedException {
-        outlet.take(transactions.stream()
+    private void send(TargetNode primary, List<ApplyQueue.Transaction> transactions)
+            throws RetryLaterException, InterruptedException {
+        primary.take(transactions.stream()
                 .mapToInt(transaction -> transaction.commands().size())
                 .sum());
-        ByteBuf out = outlet.link().buffer(BATCH_BYTES);
+        ByteBuf out = primary.link().buffer(BATCH_BYTES);
         List<SentTransaction> sent = transactions.stream()
                 .map(transaction -> new SentTransaction(transaction, new Outcomes()))
                 .toList();
@@ -128,10 +129,10 @@ public final class TransactionSender {
             each.writeTo(out, field, copyId);
             replies += each.replies();
         }
-        busy.add(outlet);
-        underWay.put(outlet, sent.size());
+        busy.add(primary);
+        underWay.put(primary, sent.size());
         int[] current = {0, 0};
-        outlet.send(out, replies, reply -> {
+        primary.send(out, replies, reply -> {
             SentTransaction each = sent.get(current[0]);
             each.accept(reply);
             if (++current[1] == each.replies()) {
@@ -164,19 +165,20 @@ public final class TransactionSender {
         }
     }
 
-    private void settle(Ending ending) throws Setback {
+    private void settle(Ending ending) throws RetryLaterException {
         ApplyQueue.Transaction transaction = ending.of().transaction();
-        Outlet outlet = outlets.of(transaction.slot());
+        TargetNode primary = primaries.of(transaction.slot());
         Reply.Failure refusal = ending.refusal();
         if (refusal != null && PassingErrors.isPassing(refusal)) {
-            throw new Setback(outlet.node() + " answered: " + refusal.text());
+            throw new RetryLaterException(primary.node() + " answered: " + refusal.text());
         }
         if (refusal != null) {
-            throw new Obstacle(outlet.node() + " refused a command of the units up to offset " + transaction.end()
-                    + ": " + refusal.text() + ". Nothing was left out; fix the cause, and start again");
+            throw new OperatorNeededException(
+                    primary.node() + " refused a command of the units up to offset " + transaction.end() + ": "
+                            + refusal.text() + ". Nothing was left out; fix the cause, and start again");
         }
         if (ending.trouble() != null) {
-            throw new Divergence(
+            throw new DivergenceException(
                     "the transaction up to offset " + transaction.end() + " went wrong: " + ending.trouble());
         }
         doubts.take();
@@ -184,8 +186,8 @@ public final class TransactionSender {
             transaction.commands().forEach(command -> doubts.follow(command.database(), command.words()));
         }
         queue.committed(transaction);
-        if (underWay.merge(outlet, -1, Integer::sum) == 0) {
-            busy.remove(outlet);
+        if (underWay.merge(primary, -1, Integer::sum) == 0) {
+            busy.remove(primary);
         }
     }
 }

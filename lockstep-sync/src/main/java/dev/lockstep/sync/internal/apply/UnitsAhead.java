@@ -2,7 +2,7 @@ package dev.lockstep.sync.internal.apply;
 
 import dev.lockstep.sync.internal.command.CommandStream;
 import dev.lockstep.sync.internal.command.Unit;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -35,7 +35,7 @@ final class UnitsAhead {
     }
 
     /** Reads the available units, and waits if there is none. Only the last one may exceed the bound on bytes. */
-    List<Unit> read(long bytes, long waitNanos) throws Setback, IOException, InterruptedException {
+    List<Unit> read(long bytes, long waitNanos) throws RetryLaterException, IOException, InterruptedException {
         List<Unit> units = new ArrayList<>();
         long room = bytes;
         Unit unit = next(waitNanos);
@@ -47,7 +47,7 @@ final class UnitsAhead {
         return units;
     }
 
-    private @Nullable Unit next(long waitNanos) throws Setback, IOException, InterruptedException {
+    private @Nullable Unit next(long waitNanos) throws RetryLaterException, IOException, InterruptedException {
         Unit unit = held;
         if (unit == null) {
             unit = stream.next(waitNanos);

@@ -10,13 +10,13 @@ final class CommandExpiry {
     private CommandExpiry() {}
 
     /** Empty if the command sets no time. Ignores the times of hash fields in the payload of a RESTORE. */
-    static OptionalLong of(ReplicatedCommand command, Words plain) {
+    static OptionalLong of(ReplicatedCommand command, CommandWords plain) {
         int place = place(command, plain);
         return place < 0 ? OptionalLong.empty() : OptionalLong.of(plain.number(place));
     }
 
     /** The same command with a later time; the same object if it sets none, or the sum would overflow. */
-    static Words later(ReplicatedCommand command, Words plain, long millis) {
+    static CommandWords later(ReplicatedCommand command, CommandWords plain, long millis) {
         int place = place(command, plain);
         if (place < 0) {
             return plain;
@@ -25,7 +25,7 @@ final class CommandExpiry {
         return at > Long.MAX_VALUE - millis ? plain : plain.with(place, ascii(Long.toString(at + millis)));
     }
 
-    private static int place(ReplicatedCommand command, Words plain) {
+    private static int place(ReplicatedCommand command, CommandWords plain) {
         return switch (command) {
             case PEXPIREAT, HPEXPIREAT -> 2;
             case RESTORE -> plain.number(2) == 0 ? -1 : 2;
@@ -36,7 +36,7 @@ final class CommandExpiry {
         };
     }
 
-    private static int behindPxat(Words plain, int place) {
+    private static int behindPxat(CommandWords plain, int place) {
         return place < plain.count() && plain.is(place, "PXAT") ? place + 1 : -1;
     }
 }

@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.command;
 
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -64,7 +64,7 @@ public final class CommandStream {
      *
      * @param waitNanos how long to wait for each piece of it; with a unit that arrives in pieces it may take longer
      * @return null if nothing has arrived for that time
-     * @throws Obstacle if this is no replication stream; it cannot be read on
+     * @throws OperatorNeededException if this is no replication stream; it cannot be read on
      * @throws IOException as the source of the bytes throws it
      */
     public @Nullable Unit next(long waitNanos) throws IOException, InterruptedException {
@@ -245,10 +245,10 @@ public final class CommandStream {
 
     private Unit take() {
         byte[] data = Arrays.copyOfRange(buffer, commandsBegin, at);
-        Words[] words = new Words[commands.size()];
+        CommandWords[] words = new CommandWords[commands.size()];
         for (int i = 0; i < words.length; i++) {
             int[] places = moved(commands.get(i), commands.get(i).length, commandsBegin);
-            words[i] = transaction ? new Words(data, places) : Words.encoded(data, places);
+            words[i] = transaction ? new CommandWords(data, places) : CommandWords.encoded(data, places);
         }
         Unit unit = new Unit(
                 bufferAt + begin, bufferAt + at, words, Arrays.copyOf(databases, words.length), database, transaction);
@@ -308,8 +308,8 @@ public final class CommandStream {
         return found > ' ' && found < 127 ? "'" + (char) found + "'" : String.format("the byte 0x%02x", found);
     }
 
-    private Obstacle malformed(int place, String seen, String expected) {
-        return new Obstacle("Offset " + (bufferAt + place) + " of the replication stream has " + seen + "; expected "
-                + expected + ". Nothing behind it can be trusted: start a new full copy");
+    private OperatorNeededException malformed(int place, String seen, String expected) {
+        return new OperatorNeededException("Offset " + (bufferAt + place) + " of the replication stream has " + seen
+                + "; expected " + expected + ". Nothing behind it can be trusted: start a new full copy");
     }
 }

@@ -2,7 +2,7 @@ package dev.lockstep.sync.internal.command;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.SlotRange;
 import java.util.HashSet;
 import java.util.List;
@@ -17,7 +17,7 @@ import org.jspecify.annotations.Nullable;
  */
 public sealed interface Effect {
 
-    void accept(Visitor visitor) throws Setback, InterruptedException;
+    void accept(Visitor visitor) throws RetryLaterException, InterruptedException;
 
     /** Takes apart every kind of effect. No method has a default, so a new kind does not compile until each visitor knows it. */
     interface Visitor extends AcrossVisitor {
@@ -43,24 +43,24 @@ public sealed interface Effect {
 
         void visit(Nothing effect);
 
-        void visit(Unsaid effect) throws Setback, InterruptedException;
+        void visit(Unknown effect) throws RetryLaterException, InterruptedException;
 
         void visit(Refused effect);
     }
 
     /** Takes apart the effects that are {@link Across}. */
     interface AcrossVisitor {
-        void visit(Relocation effect) throws Setback, InterruptedException;
+        void visit(Relocation effect) throws RetryLaterException, InterruptedException;
 
-        void visit(Transfer effect) throws Setback, InterruptedException;
+        void visit(Transfer effect) throws RetryLaterException, InterruptedException;
 
-        void visit(Computation effect) throws Setback, InterruptedException;
+        void visit(Computation effect) throws RetryLaterException, InterruptedException;
 
-        void visit(Flush effect) throws Setback, InterruptedException;
+        void visit(Flush effect) throws RetryLaterException, InterruptedException;
 
-        void visit(FlushSlots effect) throws Setback, InterruptedException;
+        void visit(FlushSlots effect) throws RetryLaterException, InterruptedException;
 
-        void visit(Functions effect) throws Setback, InterruptedException;
+        void visit(Functions effect) throws RetryLaterException, InterruptedException;
     }
 
     /** An effect on several slots or on all, which no single transaction of the target can apply. */
@@ -70,16 +70,16 @@ public sealed interface Effect {
         @Nullable
         Keyed keyed();
 
-        void acceptAcross(AcrossVisitor visitor) throws Setback, InterruptedException;
+        void acceptAcross(AcrossVisitor visitor) throws RetryLaterException, InterruptedException;
 
         @Override
-        default void accept(Visitor visitor) throws Setback, InterruptedException {
+        default void accept(Visitor visitor) throws RetryLaterException, InterruptedException {
             acceptAcross(visitor);
         }
     }
 
     /** A command, and the slots of its keys. */
-    record Keyed(Words words, Set<Integer> slots) {}
+    record Keyed(CommandWords words, Set<Integer> slots) {}
 
     /** One command on one slot. */
     record OneSlot(SlotCommand command) implements Effect {
@@ -111,7 +111,7 @@ public sealed interface Effect {
     /** The value and the expiry of {@link #from} go to {@link #to}, in another slot, and replace what is there. */
     record Relocation(SlotKey from, SlotKey to, boolean keepsSource) implements Across {
         @Override
-        public void acceptAcross(AcrossVisitor visitor) throws Setback, InterruptedException {
+        public void acceptAcross(AcrossVisitor visitor) throws RetryLaterException, InterruptedException {
             visitor.visit(this);
         }
 
@@ -122,7 +122,7 @@ public sealed interface Effect {
     }
 
     /** One element goes from a list or set to another, in another slot. */
-    record Transfer(Words words, int fromSlot, int toSlot) implements Across {
+    record Transfer(CommandWords words, int fromSlot, int toSlot) implements Across {
 
         public Transfer {
             int needed = words.is(0, "SMOVE") ? 4 : words.is(0, "LMOVE") ? 5 : 3;
@@ -132,7 +132,7 @@ public sealed interface Effect {
         }
 
         @Override
-        public void acceptAcross(AcrossVisitor visitor) throws Setback, InterruptedException {
+        public void acceptAcross(AcrossVisitor visitor) throws RetryLaterException, InterruptedException {
             visitor.visit(this);
         }
 
@@ -147,19 +147,19 @@ public sealed interface Effect {
         }
 
         /** The command that reads the list's element, or checks that the set has the member. */
-        public Words peek() {
+        public CommandWords peek() {
             return isSet()
                     ? command("SISMEMBER", words.bytes(1), words.bytes(3))
                     : command("LINDEX", words.bytes(1), ascii(takesLeft() ? "0" : "-1"));
         }
 
         /** The command that adds the element. It comes first, so the element is never missing. A set may have it already. */
-        public Words put(byte[] element) {
+        public CommandWords put(byte[] element) {
             return command(isSet() ? "SADD" : putsLeft() ? "LPUSH" : "RPUSH", words.bytes(2), element);
         }
 
         /** The command that removes the element from its origin. */
-        public Words take() {
+        public CommandWords take() {
             return isSet()
                     ? command("SREM", words.bytes(1), words.bytes(3))
                     : command(takesLeft() ? "LPOP" : "RPOP", words.bytes(1));
@@ -177,11 +177,11 @@ public sealed interface Effect {
             return !words.is(0, "LMOVE") || words.is(4, "LEFT");
         }
 
-        private static Words command(String name, byte[]... arguments) {
+        private static CommandWords command(String name, byte[]... arguments) {
             byte[][] all = new byte[arguments.length + 1][];
             all[0] = ascii(name);
             System.arraycopy(arguments, 0, all, 1, arguments.length);
-            return Words.of(all);
+            return CommandWords.of(all);
         }
     }
 
@@ -193,9 +193,9 @@ public sealed interface Effect {
      * @param destination the index of the destination among the words
      * @param strangers the indexes of the keys in other slots
      */
-    record Computation(Words words, int slot, int destination, List<Integer> strangers) implements Across {
+    record Computation(CommandWords words, int slot, int destination, List<Integer> strangers) implements Across {
         @Override
-        public void acceptAcross(AcrossVisitor visitor) throws Setback, InterruptedException {
+        public void acceptAcross(AcrossVisitor visitor) throws RetryLaterException, InterruptedException {
             visitor.visit(this);
         }
 
@@ -207,8 +207,8 @@ public sealed interface Effect {
         }
 
         /** The command with the temporary names in place of the {@link #strangers}. */
-        public Words with(Map<Integer, byte[]> names) {
-            Words changed = words;
+        public CommandWords with(Map<Integer, byte[]> names) {
+            CommandWords changed = words;
             for (Map.Entry<Integer, byte[]> name : names.entrySet()) {
                 changed = changed.with(name.getKey(), name.getValue());
             }
@@ -217,9 +217,9 @@ public sealed interface Effect {
     }
 
     /** Removes all keys of the current database, or of all databases, but only in the slots of the source shard. */
-    record Flush(Words words, boolean allDatabases) implements Across {
+    record Flush(CommandWords words, boolean allDatabases) implements Across {
         @Override
-        public void acceptAcross(AcrossVisitor visitor) throws Setback, InterruptedException {
+        public void acceptAcross(AcrossVisitor visitor) throws RetryLaterException, InterruptedException {
             visitor.visit(this);
         }
 
@@ -232,7 +232,7 @@ public sealed interface Effect {
     /** Removes all keys of some slots. */
     record FlushSlots(List<SlotRange> slots) implements Across {
         @Override
-        public void acceptAcross(AcrossVisitor visitor) throws Setback, InterruptedException {
+        public void acceptAcross(AcrossVisitor visitor) throws RetryLaterException, InterruptedException {
             visitor.visit(this);
         }
 
@@ -243,7 +243,7 @@ public sealed interface Effect {
     }
 
     /** Swaps two databases. */
-    record SwapDatabases(Words words, int one, int other) implements Effect {
+    record SwapDatabases(CommandWords words, int one, int other) implements Effect {
         @Override
         public void accept(Visitor visitor) {
             visitor.visit(this);
@@ -263,9 +263,9 @@ public sealed interface Effect {
      *
      * @param mayFail whether the library may be gone already, because another shard's command came first
      */
-    record Functions(Words words, boolean mayFail) implements Across {
+    record Functions(CommandWords words, boolean mayFail) implements Across {
         @Override
-        public void acceptAcross(AcrossVisitor visitor) throws Setback, InterruptedException {
+        public void acceptAcross(AcrossVisitor visitor) throws RetryLaterException, InterruptedException {
             visitor.visit(this);
         }
 
@@ -276,7 +276,7 @@ public sealed interface Effect {
     }
 
     /** A message to subscribers. It is not data. */
-    record Message(Words words) implements Effect {
+    record Message(CommandWords words) implements Effect {
         @Override
         public void accept(Visitor visitor) {
             visitor.visit(this);
@@ -307,7 +307,7 @@ public sealed interface Effect {
     }
 
     /** The source reports that slots change their owner. This never removes keys, even where the source removes them. */
-    record SlotNews(Words words) implements Effect {
+    record SlotNews(CommandWords words) implements Effect {
         @Override
         public void accept(Visitor visitor) {
             visitor.visit(this);
@@ -327,9 +327,9 @@ public sealed interface Effect {
      *
      * @param reason why the copy stops before the command if its keys are unknown too
      */
-    record Unsaid(Words words, String reason) implements Effect {
+    record Unknown(CommandWords words, String reason) implements Effect {
         @Override
-        public void accept(Visitor visitor) throws Setback, InterruptedException {
+        public void accept(Visitor visitor) throws RetryLaterException, InterruptedException {
             visitor.visit(this);
         }
     }
@@ -346,7 +346,7 @@ public sealed interface Effect {
         }
     }
 
-    record SlotKey(Words words, int place, int slot) {
+    record SlotKey(CommandWords words, int place, int slot) {
 
         public byte[] bytes() {
             return words.bytes(place);

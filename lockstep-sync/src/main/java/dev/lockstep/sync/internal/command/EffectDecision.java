@@ -14,16 +14,16 @@ public final class EffectDecision {
     private EffectDecision() {}
 
     /**
-     * Decides on any command. An unknown one is {@link Effect.Unsaid}, a malformed one {@link Effect.Refused}.
+     * Decides on any command. An unknown one is {@link Effect.Unknown}, a malformed one {@link Effect.Refused}.
      *
      * @param database the selected one
      * @param now when the source executed the command, as well as is known, in milliseconds since 1970; needed for the relative
      *     times of servers before 7.0
      */
-    public static Effect of(Words words, int database, TargetShape target, long now) {
+    public static Effect of(CommandWords words, int database, TargetShape target, long now) {
         ReplicatedCommand command = ReplicatedCommand.of(words);
         if (command == null) {
-            return new Effect.Unsaid(
+            return new Effect.Unknown(
                     words,
                     name(words) + " is not a command that is known to be sent to replicas, so sync cannot tell which"
                             + " keys it changes. If it is a module's, the copy has to do without that module");
@@ -38,7 +38,8 @@ public final class EffectDecision {
         }
     }
 
-    private static Effect of(ReplicatedCommand command, Words words, int database, TargetShape target, long now) {
+    private static Effect of(
+            ReplicatedCommand command, CommandWords words, int database, TargetShape target, long now) {
         String instead = command.sentInstead();
         if (instead != null) {
             return new Effect.Refused(command.words() + " was sent as it is, where servers send " + instead
@@ -64,7 +65,7 @@ public final class EffectDecision {
         };
     }
 
-    private static Effect swap(Words words, TargetShape target) {
+    private static Effect swap(CommandWords words, TargetShape target) {
         int one = Math.toIntExact(words.number(1));
         int other = Math.toIntExact(words.number(2));
         if (target.sharded() || Math.max(one, other) >= target.databases()) {
@@ -75,7 +76,7 @@ public final class EffectDecision {
         return new Effect.SwapDatabases(words, one, other);
     }
 
-    private static List<SlotRange> slotRanges(Words words) {
+    private static List<SlotRange> slotRanges(CommandWords words) {
         List<SlotRange> ranges = new ArrayList<>();
         for (int i = 1; i < words.count() && !words.is(i, "ASYNC") && !words.is(i, "SYNC"); i += 2) {
             ranges.add(slots(words.number(i), words.number(i + 1)));
@@ -87,7 +88,7 @@ public final class EffectDecision {
         return new SlotRange(Math.toIntExact(first), Math.toIntExact(last));
     }
 
-    private static Effect onKeys(ReplicatedCommand sent, Words words, TargetShape target, Words plain) {
+    private static Effect onKeys(ReplicatedCommand sent, CommandWords words, TargetShape target, CommandWords plain) {
         ReplicatedCommand command = plain == words ? sent : known(plain);
         int[] keys = command.keys().of(plain);
         CommandExpiry.of(command, plain); // a time that is no number is noticed now
@@ -120,9 +121,9 @@ public final class EffectDecision {
         return sent == ReplicatedCommand.RESTORE_ASKING ? new Effect.Import(one) : new Effect.OneSlot(one);
     }
 
-    private static Effect inOlderWords(ReplicatedCommand command, Words plain, TargetShape target) {
+    private static Effect inOlderWords(ReplicatedCommand command, CommandWords plain, TargetShape target) {
         List<SlotCommand> commands = new ArrayList<>();
-        for (Words words : OlderWords.of(command, plain, target)) {
+        for (CommandWords words : OlderCommands.of(command, plain, target)) {
             commands.add(new SlotCommand(known(words), words, target.slot(words, 1)));
         }
         if (!commands.isEmpty()) {
@@ -130,10 +131,10 @@ public final class EffectDecision {
         }
         String reason = "the target does not know " + command.words();
         // Only keys of the selected database are read again at the source.
-        return otherDatabase(command, plain) < 0 ? new Effect.Unsaid(plain, reason) : new Effect.Refused(reason);
+        return otherDatabase(command, plain) < 0 ? new Effect.Unknown(plain, reason) : new Effect.Refused(reason);
     }
 
-    private static ReplicatedCommand known(Words plain) {
+    private static ReplicatedCommand known(CommandWords plain) {
         ReplicatedCommand command = ReplicatedCommand.of(plain);
         if (command == null) {
             throw new IllegalArgumentException("its plain form is not known");
@@ -142,7 +143,7 @@ public final class EffectDecision {
     }
 
     /** The database that a MOVE or COPY names; -1 if there is none. */
-    public static int otherDatabase(ReplicatedCommand command, Words plain) {
+    public static int otherDatabase(ReplicatedCommand command, CommandWords plain) {
         return switch (command) {
             case MOVE -> Math.toIntExact(plain.number(2));
             case COPY -> {
@@ -157,7 +158,7 @@ public final class EffectDecision {
     }
 
     /** Whether a SORT reads keys that it does not name. */
-    static boolean looksElsewhere(Words sort) {
+    static boolean looksElsewhere(CommandWords sort) {
         for (int i = 2; i < sort.count(); i++) {
             if (sort.is(i, "LIMIT")) {
                 i += 2;
@@ -172,7 +173,7 @@ public final class EffectDecision {
         return false;
     }
 
-    private static Effect overSlots(ReplicatedCommand command, Words plain, int[] keys, TargetShape target) {
+    private static Effect overSlots(ReplicatedCommand command, CommandWords plain, int[] keys, TargetShape target) {
         return switch (command.span()) {
             case INDEPENDENT -> split(command, plain, keys, target);
             case RELOCATED -> relocation(plain, keys, target, false);
@@ -192,14 +193,14 @@ public final class EffectDecision {
                         + " command again, choose a target that is not sharded");
     }
 
-    private static Effect relocation(Words plain, int[] keys, TargetShape target, boolean keepsSource) {
+    private static Effect relocation(CommandWords plain, int[] keys, TargetShape target, boolean keepsSource) {
         return new Effect.Relocation(
                 new Effect.SlotKey(plain, keys[0], target.slot(plain, keys[0])),
                 new Effect.SlotKey(plain, keys[1], target.slot(plain, keys[1])),
                 keepsSource);
     }
 
-    private static Effect computation(ReplicatedCommand command, Words plain, int[] keys, TargetShape target) {
+    private static Effect computation(ReplicatedCommand command, CommandWords plain, int[] keys, TargetShape target) {
         int destination = command.keys().destination(keys);
         int slot = target.slot(plain, destination);
         List<Integer> strangers = new ArrayList<>();
@@ -212,7 +213,7 @@ public final class EffectDecision {
     }
 
     /** The same command once for each slot, with that slot's keys in their order. */
-    private static Effect split(ReplicatedCommand command, Words plain, int[] keys, TargetShape target) {
+    private static Effect split(ReplicatedCommand command, CommandWords plain, int[] keys, TargetShape target) {
         Map<Integer, List<Integer>> bySlot = new TreeMap<>();
         for (int key : keys) {
             bySlot.computeIfAbsent(target.slot(plain, key), slot -> new ArrayList<>())
@@ -220,12 +221,12 @@ public final class EffectDecision {
         }
         List<SlotCommand> commands = new ArrayList<>();
         bySlot.forEach(
-                (slot, its) -> commands.add(new SlotCommand(command, Portion.of(command, plain, keys, its), slot)));
+                (slot, its) -> commands.add(new SlotCommand(command, CommandPart.of(command, plain, keys, its), slot)));
         return new Effect.Split(List.copyOf(commands));
     }
 
     /** The name for a message. A corrupted stream may have any bytes there. */
-    private static String name(Words words) {
+    private static String name(CommandWords words) {
         String name = words.name();
         return name.length() <= MAX_NAME && name.matches("[\\w.|-]+")
                 ? name

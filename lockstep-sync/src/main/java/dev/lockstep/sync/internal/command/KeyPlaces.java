@@ -25,7 +25,7 @@ public enum KeyPlaces {
      * @throws IndexOutOfBoundsException if there are fewer words than the command says
      * @throws NumberFormatException if the number of keys is not one
      */
-    public int[] of(Words words) {
+    public int[] of(CommandWords words) {
         int count = words.count();
         return switch (this) {
             case NONE -> new int[0];
@@ -49,7 +49,7 @@ public enum KeyPlaces {
     }
 
     /** As {@link #of}, but empty for a malformed command, which {@link EffectDecision} reports later. */
-    public int[] ifAny(Words words) {
+    public int[] ifAny(CommandWords words) {
         try {
             return of(words);
         } catch (IndexOutOfBoundsException | NumberFormatException e) {
@@ -77,7 +77,7 @@ public enum KeyPlaces {
         return destination < 0 ? new int[] {1} : new int[] {1, destination};
     }
 
-    private static int lastStoreOfSort(Words words) {
+    private static int lastStoreOfSort(CommandWords words) {
         int store = -1;
         for (int i = 2; i < words.count(); i++) {
             if (words.is(i, "LIMIT")) {
@@ -91,7 +91,7 @@ public enum KeyPlaces {
         return within(store, words);
     }
 
-    private static int lastStoreOfRadius(Words words) {
+    private static int lastStoreOfRadius(CommandWords words) {
         int store = -1;
         for (int i = 5; i < words.count(); i++) {
             if (words.is(i, "STORE") || words.is(i, "STOREDIST")) {
@@ -101,7 +101,7 @@ public enum KeyPlaces {
         return within(store, words);
     }
 
-    private static int within(int place, Words words) {
+    private static int within(int place, CommandWords words) {
         if (place >= words.count()) {
             throw new IndexOutOfBoundsException("Expected a key behind STORE");
         }

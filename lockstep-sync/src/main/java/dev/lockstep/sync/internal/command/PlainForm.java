@@ -26,14 +26,15 @@ public final class PlainForm {
      * @throws NumberFormatException if a word is not the number that it has to be
      * @throws ArithmeticException if a time is out of all bounds
      */
-    static Words of(ReplicatedCommand command, Words words, int database, long now) {
+    static CommandWords of(ReplicatedCommand command, CommandWords words, int database, long now) {
         return switch (command) {
             case SET -> set(words, now);
             case SETNX, GETSET -> rename("SET", words);
             case SETEX -> timed(words, now + seconds(words, 2));
             case PSETEX -> timed(words, now + words.number(2));
             case GETEX -> getex(words, now);
-            case GETDEL, DELEX, DELIFEQ -> new Line("DEL").add(words, 1).words();
+            case GETDEL, DELEX, DELIFEQ ->
+                new CommandBuilder("DEL").add(words, 1).words();
             case MSETNX -> rename("MSET", words);
             case MSETEX -> msetex(words, now);
             case EXPIRE -> expireAt(words, now + seconds(words, 2));
@@ -51,7 +52,10 @@ public final class PlainForm {
                 yield words;
             }
             case HGETDEL ->
-                new Line("HDEL").add(words, 1).rest(words, fields(words, 2) + 2).words();
+                new CommandBuilder("HDEL")
+                        .add(words, 1)
+                        .rest(words, fields(words, 2) + 2)
+                        .words();
             case HGETEX -> hgetex(words, now);
             case HSETEX -> hsetex(words, now);
             case XADD -> xadd(words);
@@ -63,7 +67,7 @@ public final class PlainForm {
     }
 
     /** Whether a command sets a relative expiry time. */
-    public static boolean countsFromThen(ReplicatedCommand command, Words words) {
+    public static boolean countsFromThen(ReplicatedCommand command, CommandWords words) {
         return switch (command) {
             case SETEX, PSETEX, EXPIRE, PEXPIRE, HEXPIRE, HPEXPIRE -> true;
             case SET, GETEX, HGETEX, HSETEX, MSETEX -> {
@@ -88,31 +92,31 @@ public final class PlainForm {
     }
 
     /** Whether a word is {@code EX}, {@code PX}, {@code EXAT} or {@code PXAT}, which a number follows. */
-    private static boolean isTime(Words words, int place) {
+    private static boolean isTime(CommandWords words, int place) {
         return words.is(place, "EX") || words.is(place, "PX") || words.is(place, "EXAT") || words.is(place, "PXAT");
     }
 
-    private static long time(Words words, int place, long now) {
+    private static long time(CommandWords words, int place, long now) {
         boolean inSeconds = words.is(place, "EX") || words.is(place, "EXAT");
         long number = inSeconds ? seconds(words, place + 1) : words.number(place + 1);
         return words.is(place, "EX") || words.is(place, "PX") ? now + number : number;
     }
 
-    private static long seconds(Words words, int place) {
+    private static long seconds(CommandWords words, int place) {
         return Math.multiplyExact(words.number(place), 1000L);
     }
 
-    private static Words rename(String name, Words words) {
+    private static CommandWords rename(String name, CommandWords words) {
         return words.with(0, ascii(name));
     }
 
-    private static Words set(Words words, long now) {
+    private static CommandWords set(CommandWords words, long now) {
         if (words.count() == 3
                 || (words.count() == 5 && words.is(3, "PXAT"))
                 || (words.count() == 4 && words.is(3, "KEEPTTL"))) {
             return words;
         }
-        Line line = new Line("SET").add(words, 1).add(words, 2);
+        CommandBuilder line = new CommandBuilder("SET").add(words, 1).add(words, 2);
         for (int i = 3; i < words.count(); i++) {
             if (isTime(words, i)) {
                 line.add("PXAT").add(time(words, i, now));
@@ -128,23 +132,31 @@ public final class PlainForm {
         return line.words();
     }
 
-    private static Words timed(Words words, long at) {
-        return new Line("SET").add(words, 1).add(words, 3).add("PXAT").add(at).words();
+    private static CommandWords timed(CommandWords words, long at) {
+        return new CommandBuilder("SET")
+                .add(words, 1)
+                .add(words, 3)
+                .add("PXAT")
+                .add(at)
+                .words();
     }
 
-    private static Words getex(Words words, long now) {
+    private static CommandWords getex(CommandWords words, long now) {
         if (words.is(2, "PERSIST")) {
-            return new Line("PERSIST").add(words, 1).words();
+            return new CommandBuilder("PERSIST").add(words, 1).words();
         }
         if (!isTime(words, 2)) {
             throw unknownOption(2);
         }
-        return new Line("PEXPIREAT").add(words, 1).add(time(words, 2, now)).words();
+        return new CommandBuilder("PEXPIREAT")
+                .add(words, 1)
+                .add(time(words, 2, now))
+                .words();
     }
 
-    private static Words msetex(Words words, long now) {
+    private static CommandWords msetex(CommandWords words, long now) {
         long pairs = words.number(1);
-        Line line = new Line("MSETEX");
+        CommandBuilder line = new CommandBuilder("MSETEX");
         int i = 1;
         for (; i < 2 + 2 * pairs; i++) {
             line.add(words, i);
@@ -162,12 +174,12 @@ public final class PlainForm {
         return line.words();
     }
 
-    private static Words expireAt(Words words, long at) {
-        return new Line("PEXPIREAT").add(words, 1).add(at).words();
+    private static CommandWords expireAt(CommandWords words, long at) {
+        return new CommandBuilder("PEXPIREAT").add(words, 1).add(at).words();
     }
 
-    private static Words copy(Words words, int database) {
-        Line line = new Line("COPY").add(words, 1).add(words, 2);
+    private static CommandWords copy(CommandWords words, int database) {
+        CommandBuilder line = new CommandBuilder("COPY").add(words, 1).add(words, 2);
         for (int i = 3; i < words.count(); i++) {
             if (words.is(i, "DB")) {
                 long other = words.number(++i);
@@ -181,7 +193,7 @@ public final class PlainForm {
         return line.add("REPLACE").words();
     }
 
-    private static Words restore(Words words, long now) {
+    private static CommandWords restore(CommandWords words, long now) {
         boolean absolute = false;
         boolean replaces = false;
         for (int i = 4; i < words.count(); i++) {
@@ -192,7 +204,7 @@ public final class PlainForm {
         if (words.is(0, "RESTORE") && replaces && (absolute || ttl == 0)) {
             return words;
         }
-        Line line = new Line("RESTORE").add(words, 1).add(absolute || ttl == 0 ? ttl : now + ttl);
+        CommandBuilder line = new CommandBuilder("RESTORE").add(words, 1).add(absolute || ttl == 0 ? ttl : now + ttl);
         line.rest(words, 3);
         if (!replaces) {
             line.add("REPLACE");
@@ -204,7 +216,7 @@ public final class PlainForm {
     }
 
     /** The index of the word FIELDS. */
-    private static int fields(Words words, int from) {
+    private static int fields(CommandWords words, int from) {
         int at = from;
         while (!words.is(at, "FIELDS")) {
             at++;
@@ -212,14 +224,18 @@ public final class PlainForm {
         return at;
     }
 
-    private static Words fieldsExpireAt(Words words, long at) {
+    private static CommandWords fieldsExpireAt(CommandWords words, long at) {
         fields(words, 3);
-        return new Line("HPEXPIREAT").add(words, 1).add(at).rest(words, 3).words();
+        return new CommandBuilder("HPEXPIREAT")
+                .add(words, 1)
+                .add(at)
+                .rest(words, 3)
+                .words();
     }
 
-    private static Words hgetex(Words words, long now) {
+    private static CommandWords hgetex(CommandWords words, long now) {
         if (words.is(2, "PERSIST")) {
-            return new Line("HPERSIST")
+            return new CommandBuilder("HPERSIST")
                     .add(words, 1)
                     .rest(words, fields(words, 3))
                     .words();
@@ -227,20 +243,20 @@ public final class PlainForm {
         if (!isTime(words, 2)) {
             throw unknownOption(2);
         }
-        return new Line("HPEXPIREAT")
+        return new CommandBuilder("HPEXPIREAT")
                 .add(words, 1)
                 .add(time(words, 2, now))
                 .rest(words, fields(words, 4))
                 .words();
     }
 
-    private static Words hsetex(Words words, long now) {
+    private static CommandWords hsetex(CommandWords words, long now) {
         if (words.is(2, "FIELDS")
                 || (words.is(2, "KEEPTTL") && words.is(3, "FIELDS"))
                 || (words.is(2, "PXAT") && words.is(4, "FIELDS"))) {
             return words;
         }
-        Line line = new Line("HSETEX").add(words, 1);
+        CommandBuilder line = new CommandBuilder("HSETEX").add(words, 1);
         int i = 2;
         for (; !words.is(i, "FIELDS"); i++) {
             if (isTime(words, i)) {
@@ -259,7 +275,7 @@ public final class PlainForm {
      * The source turns an approximate trim into an exact one, but leaves LIMIT in the command. A server accepts that only from its
      * primary, since an exact trim takes no limit.
      */
-    private static Words xtrim(Words words) {
+    private static CommandWords xtrim(CommandWords words) {
         for (int i = 2; i < words.count(); i++) {
             if (words.is(i, "LIMIT")) {
                 return words.without(i + 1).without(i);
@@ -268,7 +284,7 @@ public final class PlainForm {
         return words;
     }
 
-    private static Words xadd(Words words) {
+    private static CommandWords xadd(CommandWords words) {
         int limit = -1;
         int i = 2;
         for (boolean option = true; option; ) {
@@ -294,11 +310,11 @@ public final class PlainForm {
     }
 
     /** Adds REPLACE, so that the same command from several source shards is not an error. */
-    private static Words functions(Words words, String verb, boolean optionFirst) {
+    private static CommandWords functions(CommandWords words, String verb, boolean optionFirst) {
         if (!optionFirst && words.count() > 3 && !words.is(3, "APPEND")) {
             return words;
         }
-        Line line = new Line("FUNCTION").add(verb);
+        CommandBuilder line = new CommandBuilder("FUNCTION").add(verb);
         return optionFirst
                 ? line.add("REPLACE").add(words, 2).words()
                 : line.add(words, 2).add("REPLACE").words();

@@ -1,5 +1,11 @@
 package dev.lockstep.sync.internal.command;
 
+import static dev.lockstep.sync.internal.command.CrossSlotRule.COMPUTED;
+import static dev.lockstep.sync.internal.command.CrossSlotRule.DUPLICATED;
+import static dev.lockstep.sync.internal.command.CrossSlotRule.INDEPENDENT;
+import static dev.lockstep.sync.internal.command.CrossSlotRule.ONE_SLOT;
+import static dev.lockstep.sync.internal.command.CrossSlotRule.RELOCATED;
+import static dev.lockstep.sync.internal.command.CrossSlotRule.TRANSFERRED;
 import static dev.lockstep.sync.internal.command.ExpectedReply.ALL_POSITIVE;
 import static dev.lockstep.sync.internal.command.ExpectedReply.ANY;
 import static dev.lockstep.sync.internal.command.ExpectedReply.POSITIVE;
@@ -16,12 +22,6 @@ import static dev.lockstep.sync.internal.command.KeyPlaces.NONE;
 import static dev.lockstep.sync.internal.command.KeyPlaces.RADIUS_AND_STORE;
 import static dev.lockstep.sync.internal.command.KeyPlaces.SECOND;
 import static dev.lockstep.sync.internal.command.KeyPlaces.SORT_AND_STORE;
-import static dev.lockstep.sync.internal.command.Span.COMPUTED;
-import static dev.lockstep.sync.internal.command.Span.DUPLICATED;
-import static dev.lockstep.sync.internal.command.Span.INDEPENDENT;
-import static dev.lockstep.sync.internal.command.Span.ONE_SLOT;
-import static dev.lockstep.sync.internal.command.Span.RELOCATED;
-import static dev.lockstep.sync.internal.command.Span.TRANSFERRED;
 
 import java.util.HashMap;
 import java.util.Locale;
@@ -217,7 +217,7 @@ public enum ReplicatedCommand {
 
     private final String words = name().equals("RESTORE_ASKING") ? "RESTORE-ASKING" : name().replace('_', ' ');
     private final KeyPlaces keys;
-    private final Span span;
+    private final CrossSlotRule span;
     private final ExpectedReply reply;
     private final @Nullable String sentInstead;
 
@@ -225,7 +225,7 @@ public enum ReplicatedCommand {
         this(keys, ONE_SLOT, reply);
     }
 
-    ReplicatedCommand(KeyPlaces keys, Span span, ExpectedReply reply) {
+    ReplicatedCommand(KeyPlaces keys, CrossSlotRule span, ExpectedReply reply) {
         this.keys = keys;
         this.span = span;
         this.reply = reply;
@@ -241,7 +241,7 @@ public enum ReplicatedCommand {
     }
 
     /** Null for an unknown command. */
-    public static @Nullable ReplicatedCommand of(Words words) {
+    public static @Nullable ReplicatedCommand of(CommandWords words) {
         String name = words.name();
         if (words.count() > 1 && CONTAINERS.contains(name)) {
             name += " " + words.text(1).toUpperCase(Locale.ROOT);
@@ -258,7 +258,7 @@ public enum ReplicatedCommand {
         return keys;
     }
 
-    public Span span() {
+    public CrossSlotRule span() {
         return span;
     }
 
@@ -272,7 +272,7 @@ public enum ReplicatedCommand {
     }
 
     /** The places of the keys that it changes, in order. */
-    public int[] written(Words command) {
+    public int[] written(CommandWords command) {
         int[] places = keys.of(command);
         return switch (span) {
             case ONE_SLOT, INDEPENDENT, RELOCATED, TRANSFERRED -> places;

@@ -29,14 +29,14 @@ public final class SearchCommands {
     private SearchCommands() {}
 
     /** The command that the client called, if it is known to change no key itself; else null. */
-    public static @Nullable String called(Words sent) {
+    public static @Nullable String called(CommandWords sent) {
         String name = sent.name();
         String called = CALLED.get(name.startsWith("_") ? name.substring(1) : name);
         return called == null || keepsKeys(called, sent) ? called : null;
     }
 
     /** When an index is dropped with its keys, the server replicates a DEL for each key, and a drop that keeps the keys. */
-    private static boolean keepsKeys(String called, Words sent) {
+    private static boolean keepsKeys(String called, CommandWords sent) {
         return switch (called) {
             case DROP -> sent.count() == 3 && sent.text(2).endsWith("KEEPDOCS");
             case DROP_INDEX -> sent.count() == 2 || sent.is(2, "_FORCEKEEPDOCS");

@@ -44,7 +44,7 @@ public record Selection(Set<Integer> databases, KeyFilter keys) {
     }
 
     /** Whether the key at this place is selected. */
-    public boolean takes(int database, Words words, int place) {
+    public boolean takes(int database, CommandWords words, int place) {
         return hasDatabase(database) && (keys.isAll() || keys.means(words.bytes(place)));
     }
 

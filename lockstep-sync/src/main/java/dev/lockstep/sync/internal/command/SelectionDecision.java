@@ -21,11 +21,11 @@ public final class SelectionDecision {
      * @param refusal why the command cannot be applied; null if it can
      */
     public record Left(
-            @Nullable Words words,
+            @Nullable CommandWords words,
             boolean mayFindIt,
             @Nullable String refusal) {
 
-        private static Left of(Words words) {
+        private static Left of(CommandWords words) {
             return new Left(words, false, null);
         }
     }
@@ -35,7 +35,7 @@ public final class SelectionDecision {
     private SelectionDecision() {}
 
     /** Decides on one command in the selected database. An unknown command is left to {@link EffectDecision} unchanged. */
-    public static Left of(Words words, int database, Selection selection) {
+    public static Left of(CommandWords words, int database, Selection selection) {
         ReplicatedCommand command = ReplicatedCommand.of(words);
         if (command == null && !selection.hasDatabase(database)) {
             return NOTHING;
@@ -55,7 +55,7 @@ public final class SelectionDecision {
         }
     }
 
-    private static Left of(ReplicatedCommand command, Words words, int database, Selection selection) {
+    private static Left of(ReplicatedCommand command, CommandWords words, int database, Selection selection) {
         if (command == ReplicatedCommand.SWAPDB) {
             return swap(words, selection);
         }
@@ -85,14 +85,19 @@ public final class SelectionDecision {
 
     /** Decides on a command that moves data from one key to another, either of which may be excluded. */
     private static Left between(
-            ReplicatedCommand command, Words words, boolean from, boolean to, Left leaves, @Nullable Left arrives) {
+            ReplicatedCommand command,
+            CommandWords words,
+            boolean from,
+            boolean to,
+            Left leaves,
+            @Nullable Left arrives) {
         if (from == to) {
             return from ? Left.of(words) : NOTHING;
         }
         return from ? leaves : arrives != null ? arrives : unknown(command, words);
     }
 
-    private static Left transfer(ReplicatedCommand command, Words words, boolean from, boolean to) {
+    private static Left transfer(ReplicatedCommand command, CommandWords words, boolean from, boolean to) {
         Effect.Transfer transfer = new Effect.Transfer(words, 0, 0);
         byte[] element = transfer.element();
         return between(
@@ -104,17 +109,17 @@ public final class SelectionDecision {
                 element == null ? null : new Left(transfer.put(element), true, null));
     }
 
-    private static Left move(Words words, int database, Selection selection) {
+    private static Left move(CommandWords words, int database, Selection selection) {
         Left gone = Left.of(removal(words, 1));
         boolean arrives = selection.takes(Math.toIntExact(words.number(2)), words, 1);
         return between(ReplicatedCommand.MOVE, words, selection.takes(database, words, 1), arrives, gone, null);
     }
 
-    private static Words removal(Words words, int key) {
-        return Words.of(ascii("DEL"), words.bytes(key));
+    private static CommandWords removal(CommandWords words, int key) {
+        return CommandWords.of(ascii("DEL"), words.bytes(key));
     }
 
-    private static int otherDatabase(Words copy, int database) {
+    private static int otherDatabase(CommandWords copy, int database) {
         for (int i = 3; i < copy.count(); i++) {
             if (copy.is(i, "DB")) {
                 return Math.toIntExact(copy.number(i + 1));
@@ -123,7 +128,7 @@ public final class SelectionDecision {
         return database;
     }
 
-    private static Left together(ReplicatedCommand command, Words words, int[] keys, IntPredicate taken) {
+    private static Left together(ReplicatedCommand command, CommandWords words, int[] keys, IntPredicate taken) {
         List<Integer> chosen = chosen(keys, taken);
         if (chosen.isEmpty()) {
             return NOTHING;
@@ -131,12 +136,12 @@ public final class SelectionDecision {
         return chosen.size() == keys.length ? Left.of(words) : unknown(command, words);
     }
 
-    private static Left some(ReplicatedCommand command, Words words, int[] keys, IntPredicate taken) {
+    private static Left some(ReplicatedCommand command, CommandWords words, int[] keys, IntPredicate taken) {
         List<Integer> chosen = chosen(keys, taken);
         if (chosen.isEmpty()) {
             return NOTHING;
         }
-        return Left.of(chosen.size() == keys.length ? words : Portion.of(command, words, keys, chosen));
+        return Left.of(chosen.size() == keys.length ? words : CommandPart.of(command, words, keys, chosen));
     }
 
     private static List<Integer> chosen(int[] keys, IntPredicate taken) {
@@ -150,7 +155,7 @@ public final class SelectionDecision {
     }
 
     private static Left computed(
-            ReplicatedCommand command, Words words, int[] keys, IntPredicate taken, Selection selection) {
+            ReplicatedCommand command, CommandWords words, int[] keys, IntPredicate taken, Selection selection) {
         if (!taken.test(command.keys().destination(keys))) {
             return NOTHING;
         }
@@ -159,7 +164,7 @@ public final class SelectionDecision {
         return elsewhere || chosen(keys, taken).size() < keys.length ? unknown(command, words) : Left.of(words);
     }
 
-    private static Left unknown(ReplicatedCommand command, Words words) {
+    private static Left unknown(ReplicatedCommand command, CommandWords words) {
         int[] written = command.written(words);
         byte[] key = words.bytes(written[written.length - 1]);
         return new Left(
@@ -170,7 +175,7 @@ public final class SelectionDecision {
                         + " or nothing of it");
     }
 
-    private static Left swap(Words words, Selection selection) {
+    private static Left swap(CommandWords words, Selection selection) {
         int one = Math.toIntExact(words.number(1));
         int other = Math.toIntExact(words.number(2));
         boolean whole = selection.keys().isAll();

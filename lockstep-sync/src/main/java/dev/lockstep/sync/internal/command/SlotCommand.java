@@ -7,7 +7,7 @@ import java.util.OptionalLong;
  *
  * @param slot of its keys; 0 if the target is not sharded
  */
-public record SlotCommand(ReplicatedCommand command, Words words, int slot) {
+public record SlotCommand(ReplicatedCommand command, CommandWords words, int slot) {
 
     public ExpectedReply reply() {
         boolean hasCondition = command == ReplicatedCommand.HPEXPIREAT && !words.is(3, "FIELDS");
@@ -26,7 +26,7 @@ public record SlotCommand(ReplicatedCommand command, Words words, int slot) {
 
     /** The same command with an expiry time that is so much later. */
     public SlotCommand withGrace(long millis) {
-        Words later = CommandExpiry.later(command, words, millis);
+        CommandWords later = CommandExpiry.later(command, words, millis);
         return later == words ? this : new SlotCommand(command, later, slot);
     }
 

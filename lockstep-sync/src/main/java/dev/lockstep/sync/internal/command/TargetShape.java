@@ -21,7 +21,7 @@ public record TargetShape(boolean sharded, int databases, Set<ReplicatedCommand>
     }
 
     /** The slot of a key; the same for all if the target is not sharded. */
-    int slot(Words words, int place) {
+    int slot(CommandWords words, int place) {
         return sharded ? words.slot(place) : 0;
     }
 }

@@ -8,17 +8,17 @@ package dev.lockstep.sync.internal.command;
  */
 public final class Unit {
 
-    private static final Words[] NO_COMMANDS = {};
+    private static final CommandWords[] NO_COMMANDS = {};
     private static final int[] NO_DATABASES = {};
 
     private final long from;
     private final long to;
-    private final Words[] commands;
+    private final CommandWords[] commands;
     private final int[] databases;
     private final int databaseAfter;
     private final boolean transaction;
 
-    public Unit(long from, long to, Words[] commands, int[] databases, int databaseAfter, boolean transaction) {
+    public Unit(long from, long to, CommandWords[] commands, int[] databases, int databaseAfter, boolean transaction) {
         this.from = from;
         this.to = to;
         this.commands = commands;
@@ -54,12 +54,12 @@ public final class Unit {
         return commands.length;
     }
 
-    public Words command(int index) {
+    public CommandWords command(int index) {
         return commands[index];
     }
 
-    public Unit with(int index, Words other) {
-        Words[] changed = commands.clone();
+    public Unit with(int index, CommandWords other) {
+        CommandWords[] changed = commands.clone();
         changed[index] = other;
         return new Unit(from, to, changed, databases, databaseAfter, transaction);
     }
@@ -78,7 +78,7 @@ public final class Unit {
     @Override
     public String toString() {
         StringBuilder text = new StringBuilder().append(from).append("..").append(to);
-        for (Words command : commands) {
+        for (CommandWords command : commands) {
             text.append(' ').append(command.name());
         }
         return text.toString();

@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.custody;
 
-import dev.lockstep.sync.internal.trouble.SourceMoved;
+import dev.lockstep.sync.internal.trouble.SlotsMovedException;
 import dev.lockstep.topology.internal.KeySlot;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -171,14 +171,14 @@ public final class Custody {
     /**
      * The same, on behalf of a lane that is blocked until then.
      *
-     * @throws SourceMoved if one of them waits for this one
+     * @throws SlotsMovedException if one of them waits for this one
      */
     synchronized boolean await(int lane, Map<Integer, Long> offsets, LongSupplier clock, long nanos)
             throws InterruptedException {
         Lane its = known(lane);
         its.awaited = offsets;
         if (!haveReached(offsets) && isAwaited(lane, lane, lanes.size())) {
-            throw new SourceMoved("the source moved slots to and fro while the copy was behind");
+            throw new SlotsMovedException("the source moved slots to and fro while the copy was behind");
         }
         return await(offsets, clock, nanos);
     }

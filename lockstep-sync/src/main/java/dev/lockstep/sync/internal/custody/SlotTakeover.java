@@ -2,8 +2,8 @@ package dev.lockstep.sync.internal.custody;
 
 import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.sync.internal.source.SourceNodes;
-import dev.lockstep.sync.internal.trouble.Setback;
-import dev.lockstep.sync.internal.trouble.SourceMoved;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.trouble.SlotsMovedException;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.Map;
@@ -23,7 +23,7 @@ public final class SlotTakeover {
     /** What the takeover needs from its lane. */
     public interface Keeping {
         /** Throws if the lane must stop. */
-        void check() throws Setback, InterruptedException;
+        void check() throws RetryLaterException, InterruptedException;
 
         /** The offset up to which its stream has been received. */
         long received();
@@ -36,7 +36,7 @@ public final class SlotTakeover {
          *
          * @param late whether their keys may have expiry times with grace
          */
-        void gained(BitSet slots, boolean late) throws Setback, InterruptedException;
+        void gained(BitSet slots, boolean late) throws RetryLaterException, InterruptedException;
     }
 
     private final int lane;
@@ -63,9 +63,9 @@ public final class SlotTakeover {
      * Waits until a unit may be applied to slots that another lane held.
      *
      * @param offset of the unit in the lane's stream
-     * @throws SourceMoved if its order relative to the other streams is unknown
+     * @throws SlotsMovedException if its order relative to the other streams is unknown
      */
-    void clear(Set<Integer> slots, long offset) throws Setback, InterruptedException {
+    void clear(Set<Integer> slots, long offset) throws RetryLaterException, InterruptedException {
         if (offset <= clearedTo && slots.stream().allMatch(cleared::get)) {
             return;
         }
@@ -73,7 +73,7 @@ public final class SlotTakeover {
         SlotRound round = ask(slots);
         for (int slot : slots) {
             if (!round.isOrdered(slot)) {
-                throw new SourceMoved("slot " + slot + " did not go from source shard "
+                throw new SlotsMovedException("slot " + slot + " did not go from source shard "
                         + custody.shard(custody.holder(slot)) + " to " + custody.shard(lane)
                         + ", where something was done to it (offset " + offset + ")");
             }
@@ -84,24 +84,24 @@ public final class SlotTakeover {
     }
 
     /** Whether the shard owns or imports a slot now. */
-    public boolean takes(int slot) throws Setback, InterruptedException {
+    public boolean takes(int slot) throws RetryLaterException, InterruptedException {
         return mine().takes(slot);
     }
 
     /** The slots as the primary of the lane's shard reports them. */
-    SlotView mine() throws Setback, InterruptedException {
+    SlotView mine() throws RetryLaterException, InterruptedException {
         try {
             return nodes.view(custody.shard(lane)).slots();
-        } catch (SourceMoved e) {
+        } catch (SlotsMovedException e) {
             if (custody.slots(lane).isEmpty()) {
-                throw new Setback("nothing is left to be copied: " + e.getMessage());
+                throw new RetryLaterException("nothing is left to be copied: " + e.getMessage());
             }
             throw e;
         }
     }
 
     /** Asks the primary of the lane's shard, and the primaries of the lanes that held the slots which it owns or imports. */
-    private SlotRound ask(Set<Integer> besides) throws Setback, InterruptedException {
+    private SlotRound ask(Set<Integer> besides) throws RetryLaterException, InterruptedException {
         keeping.check();
         SlotView mine = mine();
         BitSet slots = mine.taken();
@@ -120,7 +120,7 @@ public final class SlotTakeover {
         return new SlotRound(mine, holders, theirs);
     }
 
-    private void await(SlotRound round) throws Setback, InterruptedException {
+    private void await(SlotRound round) throws RetryLaterException, InterruptedException {
         Map<Integer, Long> offsets = round.offsets();
         long since = clock.getAsLong();
         try {
@@ -137,18 +137,19 @@ public final class SlotTakeover {
     }
 
     /** After a failover the awaited offsets may belong to another history. */
-    private void checkHistories(SlotRound round) throws Setback, InterruptedException {
+    private void checkHistories(SlotRound round) throws RetryLaterException, InterruptedException {
         for (Map.Entry<Integer, SourceNodes.Seen> each : round.theirs().entrySet()) {
             String shard = custody.shard(each.getKey());
             String history = each.getValue().position().history();
             if (!nodes.view(shard).position().history().equals(history)) {
-                throw new Setback("source shard " + shard + " failed over while another one takes its slots");
+                throw new RetryLaterException(
+                        "source shard " + shard + " failed over while another one takes its slots");
             }
         }
     }
 
     /** Assigns the completely migrated slots to the lane. */
-    private void take(SlotRound round) throws Setback, InterruptedException {
+    private void take(SlotRound round) throws RetryLaterException, InterruptedException {
         BitSet gained = new BitSet();
         BitSet ordered = new BitSet();
         boolean late = false;
@@ -168,7 +169,7 @@ public final class SlotTakeover {
             keeping.gained(gained, late);
             custody.give(gained, lane);
             if (late && !keeping.isGraceful()) {
-                throw new Setback("slots came from a shard that had not caught up");
+                throw new RetryLaterException("slots came from a shard that had not caught up");
             }
         }
     }
@@ -178,7 +179,7 @@ public final class SlotTakeover {
      *
      * @return whether the lane has exactly its shard's slots, and none is importing
      */
-    public boolean settle() throws Setback, InterruptedException {
+    public boolean settle() throws RetryLaterException, InterruptedException {
         SlotRound round = ask(Set.of());
         settledAt = clock.getAsLong();
         if (custody.await(round.offsets(), clock, LOOK_NANOS)) {
@@ -198,7 +199,7 @@ public final class SlotTakeover {
      *
      * @return the slots that the shard owns or imports
      */
-    public BitSet join() throws Setback, InterruptedException {
+    public BitSet join() throws RetryLaterException, InterruptedException {
         Map<Integer, SourceNodes.Seen> theirs = new HashMap<>();
         for (Map.Entry<Integer, String> other : custody.shards().entrySet()) {
             if (other.getKey() != lane && !custody.slots(other.getKey()).isEmpty()) {
@@ -213,18 +214,18 @@ public final class SlotTakeover {
     /**
      * Checks the slots before a full copy, whose snapshot has the slots that the shard owned at that time.
      *
-     * @throws Setback if slots are migrating or importing
-     * @throws SourceMoved if it owns other slots than the lane has
+     * @throws RetryLaterException if slots are migrating or importing
+     * @throws SlotsMovedException if it owns other slots than the lane has
      */
-    public void checkRest() throws Setback, InterruptedException {
+    public void checkRest() throws RetryLaterException, InterruptedException {
         settle();
         SlotView mine = mine();
         if (!mine.isAtRest()) {
-            throw new Setback("slots of source shard " + custody.shard(lane)
+            throw new RetryLaterException("slots of source shard " + custody.shard(lane)
                     + " are moving; a full copy begins when they have stopped");
         }
         if (!mine.owned().equals(custody.slots(lane))) {
-            throw new SourceMoved("source shard " + custody.shard(lane) + " owns other slots than before");
+            throw new SlotsMovedException("source shard " + custody.shard(lane) + " owns other slots than before");
         }
     }
 }

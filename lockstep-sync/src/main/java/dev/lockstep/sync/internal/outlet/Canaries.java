@@ -1,11 +1,11 @@
 package dev.lockstep.sync.internal.outlet;
 
-import dev.lockstep.sync.internal.command.Words;
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.trouble.Divergence;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.DivergenceException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.KeySlot;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -28,26 +28,26 @@ public final class Canaries {
     private static final String LOST = "the target was emptied, or a server of it has come back without its data";
     private static final long LOOK_EVERY = TimeUnit.SECONDS.toNanos(1);
 
-    private final Outlets outlets;
+    private final TargetNodes primaries;
     private final ShardRecord record;
     private final String field;
     private final String value;
     private final List<CompletableFuture<Reply>> asked = new ArrayList<>();
     private long askedAt;
 
-    public Canaries(Outlets outlets, ShardRecord record) {
-        this.outlets = outlets;
+    public Canaries(TargetNodes primaries, ShardRecord record) {
+        this.primaries = primaries;
         this.record = record;
         this.field = TargetStore.field(record.lane()) + ":sign";
         this.value = Long.toString(record.copyId());
     }
 
-    public void write() throws Setback, InterruptedException {
+    public void write() throws RetryLaterException, InterruptedException {
         await(send("HSET", field, value));
     }
 
     /** Writes the latest record beside each canary. */
-    void remember(ShardRecord latest) throws Setback, InterruptedException {
+    void remember(ShardRecord latest) throws RetryLaterException, InterruptedException {
         await(send("HSET", beside(), latest.toString()));
     }
 
@@ -59,9 +59,9 @@ public final class Canaries {
      * Checks that all canaries exist.
      *
      * @return the record from which the copy must resume
-     * @throws Divergence if one is missing, or a server has come back with data that are too old
+     * @throws DivergenceException if one is missing, or a server has come back with data that are too old
      */
-    public ShardRecord check() throws Setback, InterruptedException {
+    public ShardRecord check() throws RetryLaterException, InterruptedException {
         List<CompletableFuture<Reply>> replies = send("HGET", field);
         List<CompletableFuture<Reply>> besides = send("HGET", beside());
         await(replies);
@@ -70,14 +70,14 @@ public final class Canaries {
         for (Reply told : await(besides)) {
             String text = Replies.text(told);
             if (text == null) {
-                throw new Divergence(LOST);
+                throw new DivergenceException(LOST);
             }
             earliest = ShardRecord.parse(record.lane(), text).until(earliest);
         }
         return earliest;
     }
 
-    /** Checks once a second, without waiting, and throws {@link Divergence} if a canary was missing. */
+    /** Checks once a second, without waiting, and throws {@link DivergenceException} if a canary was missing. */
     void turn(long now) {
         if (asked.isEmpty() && now - askedAt >= LOOK_EVERY) {
             askedAt = now;
@@ -90,19 +90,19 @@ public final class Canaries {
 
     private List<CompletableFuture<Reply>> send(String command, String... arguments) {
         List<CompletableFuture<Reply>> replies = new ArrayList<>();
-        for (int slot = 0; slot < (outlets.isSharded() ? KeySlot.COUNT : 1); slot += EVERY) {
+        for (int slot = 0; slot < (primaries.isSharded() ? KeySlot.COUNT : 1); slot += EVERY) {
             List<String> words = new ArrayList<>(List.of(command, OwnKeys.checkpoints(slot)));
             words.addAll(List.of(arguments));
-            replies.add(outlets.of(slot).replies().send(Words.of(words.toArray(String[]::new))));
+            replies.add(primaries.of(slot).replies().send(CommandWords.of(words.toArray(String[]::new))));
         }
         return replies;
     }
 
-    private List<Reply> await(List<CompletableFuture<Reply>> replies) throws Setback, InterruptedException {
-        Replies any = outlets.records().replies();
+    private List<Reply> await(List<CompletableFuture<Reply>> replies) throws RetryLaterException, InterruptedException {
+        Replies any = primaries.records().replies();
         List<Reply> told = new ArrayList<>();
         for (CompletableFuture<Reply> reply : replies) {
-            told.add(any.await(reply, Words.of("HGET")));
+            told.add(any.await(reply, CommandWords.of("HGET")));
         }
         return told;
     }
@@ -115,7 +115,7 @@ public final class Canaries {
             }
             byte[] seen = Replies.bytes(reply.join());
             if (seen == null || !value.equals(new String(seen, StandardCharsets.US_ASCII))) {
-                throw new Divergence(LOST);
+                throw new DivergenceException(LOST);
             }
         }
     }

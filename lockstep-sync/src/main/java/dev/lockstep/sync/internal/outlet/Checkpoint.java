@@ -1,7 +1,7 @@
 package dev.lockstep.sync.internal.outlet;
 
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 
@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  */
 public record Checkpoint(long copyId, long offset) {
 
-    /** Parses a stored checkpoint; null for none. Throws {@link Obstacle} for any other text. */
+    /** Parses a stored checkpoint; null for none. Throws {@link OperatorNeededException} for any other text. */
     static @Nullable Checkpoint parse(byte @Nullable [] text) {
         if (text == null) {
             return null;
@@ -24,7 +24,7 @@ public record Checkpoint(long copyId, long offset) {
             return new Checkpoint(
                     Long.parseLong(seen.substring(0, Math.max(0, colon))), Long.parseLong(seen.substring(colon + 1)));
         } catch (NumberFormatException e) {
-            throw new Obstacle(
+            throw new OperatorNeededException(
                     "A checkpoint in the target says \"" + seen
                             + "\"; expected COPY:OFFSET. Somebody has written to a key that begins with "
                             + OwnKeys.PREFIX + ". Delete these keys for a new full copy",

@@ -6,9 +6,9 @@ import dev.lockstep.sync.internal.key.HashKey;
 import dev.lockstep.sync.internal.key.KeyHashes;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.server.ExpiryTimes;
-import dev.lockstep.sync.internal.server.Link;
-import dev.lockstep.sync.internal.server.LinkOpener;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.server.ServerLink;
+import dev.lockstep.sync.internal.server.ServerLinkOpener;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.TopologyWatcher;
@@ -25,8 +25,8 @@ public final class CopyContext {
 
     private static final long UNANSWERED_BYTES = 4 << 20;
 
-    private final Target target;
-    private final LinkOpener opener;
+    private final TargetTopology target;
+    private final ServerLinkOpener opener;
     private final EventLoopGroup loops;
     private final Ownership ownership;
     private final Duration patience;
@@ -65,8 +65,8 @@ public final class CopyContext {
             LongSupplier clock,
             LongSupplier wallClock,
             Options options) {
-        this.target = new Target(target, watcher);
-        this.opener = new LinkOpener(target);
+        this.target = new TargetTopology(target, watcher);
+        this.opener = new ServerLinkOpener(target);
         this.patience = target.timeout();
         this.loops = loops;
         this.ownership = ownership;
@@ -80,22 +80,21 @@ public final class CopyContext {
     }
 
     /** Connects to all primaries of the target. */
-    public Outlets connect() throws Setback, InterruptedException {
-        return Outlets.open(this);
+    public TargetNodes connect() throws RetryLaterException, InterruptedException {
+        return TargetNodes.open(this);
     }
 
     /** Connects to the node that keeps the target's records, before anybody owns it. */
-    Outlet connectToRecords() throws Setback, InterruptedException {
-        return Outlets.open(target.owners().get(0), this);
+    TargetNode connectToRecords() throws RetryLaterException, InterruptedException {
+        return TargetNodes.open(target.owners().get(0), this);
     }
 
-    /** A node that is not connected yet. */
-    Outlet outlet(NodeAddress node) {
-        return new Outlet(node, UNANSWERED_BYTES, clock, patience, options.throttle());
+    TargetNode unconnected(NodeAddress node) {
+        return new TargetNode(node, UNANSWERED_BYTES, clock, patience, options.throttle());
     }
 
-    CompletableFuture<Link> open(Outlet outlet, String name) {
-        return opener.open(loops, outlet.node(), name, outlet);
+    CompletableFuture<ServerLink> open(TargetNode primary, String name) {
+        return opener.open(loops, primary.node(), name, primary);
     }
 
     public TargetShape shape() {
@@ -165,7 +164,7 @@ public final class CopyContext {
         return options.leftOut();
     }
 
-    Target target() {
+    TargetTopology target() {
         return target;
     }
 

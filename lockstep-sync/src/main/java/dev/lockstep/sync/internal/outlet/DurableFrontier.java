@@ -11,12 +11,12 @@ public final class DurableFrontier {
 
     private static final long EVERY = TimeUnit.SECONDS.toNanos(1);
 
-    private final Replicated replicated;
+    private final ReplicaWait replicated;
     private long asking;
     private long askedAt;
     private long offset;
 
-    public DurableFrontier(Replicated replicated, long offset, long now) {
+    public DurableFrontier(ReplicaWait replicated, long offset, long now) {
         this.replicated = replicated;
         this.offset = offset;
         this.askedAt = now;

@@ -1,11 +1,11 @@
 package dev.lockstep.sync.internal.outlet;
 
-import dev.lockstep.sync.internal.command.Words;
-import dev.lockstep.sync.internal.outlet.Notes.Note;
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.outlet.CopyNotes.Note;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerFacts;
-import dev.lockstep.sync.internal.trouble.Divergence;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.DivergenceException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -21,35 +21,36 @@ public final class Evictions {
      * evictions are also noticed that happened while the copy was stopped. A server that is not noted counts from 0. */
 
     private static final long LOOK_EVERY = TimeUnit.SECONDS.toNanos(1);
-    private static final Words INFO = Words.of("INFO");
+    private static final CommandWords INFO = CommandWords.of("INFO");
     private static final String COUNT = "evicted_keys";
 
-    private final Outlets outlets;
-    private final Notes notes;
+    private final TargetNodes primaries;
+    private final CopyNotes notes;
     private final Map<String, Long> before = new HashMap<>();
-    private final Map<Outlet, CompletableFuture<Reply>> asked = new HashMap<>();
+    private final Map<TargetNode, CompletableFuture<Reply>> asked = new HashMap<>();
     private boolean watching;
     private long askedAt;
 
-    public Evictions(Outlets outlets, Notes notes) {
-        this.outlets = outlets;
+    public Evictions(TargetNodes primaries, CopyNotes notes) {
+        this.primaries = primaries;
         this.notes = notes;
     }
 
-    /** @throws Setback while a server has evicted keys and still may, since a full copy would be in vain */
-    public void awaitEnd() throws Setback, InterruptedException {
+    /** @throws RetryLaterException while a server has evicted keys and still may, since a full copy would be in vain */
+    public void awaitEnd() throws RetryLaterException, InterruptedException {
         for (ServerFacts server : servers()) {
             if (server.mayEvict() && server.number(COUNT) > 0) {
-                throw new Setback("error: " + server.address() + " of the target has evicted keys (maxmemory-policy "
-                        + server.text("maxmemory_policy")
-                        + "), so the copy is incomplete. Set maxmemory-policy to noeviction there, and"
-                        + " raise maxmemory; then a new full copy begins");
+                throw new RetryLaterException(
+                        "error: " + server.address() + " of the target has evicted keys (maxmemory-policy "
+                                + server.text("maxmemory_policy")
+                                + "), so the copy is incomplete. Set maxmemory-policy to noeviction there, and"
+                                + " raise maxmemory; then a new full copy begins");
             }
         }
     }
 
     /** A full copy begins: earlier evictions do not matter. */
-    public void begin() throws Setback, InterruptedException {
+    public void begin() throws RetryLaterException, InterruptedException {
         before.clear();
         servers().forEach(server -> before.put(server.text("run_id"), server.number(COUNT)));
         notes.write(
@@ -60,8 +61,8 @@ public final class Evictions {
         watching = true;
     }
 
-    /** @throws Divergence if a server has evicted keys since the full copy began */
-    public void check() throws Setback, InterruptedException {
+    /** @throws DivergenceException if a server has evicted keys since the full copy began */
+    public void check() throws RetryLaterException, InterruptedException {
         String noted = notes.read(Note.EVICTED);
         if (noted == null) {
             begin(); // an older release made the full copy
@@ -79,11 +80,13 @@ public final class Evictions {
     public void turn(long now) {
         if (watching && asked.isEmpty() && now - askedAt >= LOOK_EVERY) {
             askedAt = now;
-            outlets.all().forEach(outlet -> asked.put(outlet, outlet.replies().send(INFO)));
+            primaries
+                    .all()
+                    .forEach(primary -> asked.put(primary, primary.replies().send(INFO)));
         } else if (!asked.isEmpty() && asked.values().stream().allMatch(CompletableFuture::isDone)) {
-            asked.forEach((outlet, reply) -> {
+            asked.forEach((primary, reply) -> {
                 if (!reply.isCompletedExceptionally()) {
-                    judge(ServerFacts.of(outlet.node(), reply.join(), Map.of()));
+                    judge(ServerFacts.of(primary.node(), reply.join(), Map.of()));
                 }
             });
             asked.clear();
@@ -95,15 +98,15 @@ public final class Evictions {
         long then = before.getOrDefault(server.text("run_id"), 0L);
         long evicted = now < then ? now : now - then; // CONFIG RESETSTAT begins again at 0
         if (evicted > 0) {
-            throw new Divergence(
+            throw new DivergenceException(
                     String.format(Locale.ROOT, "%s of the target has evicted %,d keys", server.address(), evicted));
         }
     }
 
-    private List<ServerFacts> servers() throws Setback, InterruptedException {
+    private List<ServerFacts> servers() throws RetryLaterException, InterruptedException {
         List<ServerFacts> servers = new ArrayList<>();
-        for (Outlet outlet : outlets.all()) {
-            servers.add(ServerFacts.of(outlet.node(), outlet.replies().ask(INFO), Map.of()));
+        for (TargetNode primary : primaries.all()) {
+            servers.add(ServerFacts.of(primary.node(), primary.replies().ask(INFO), Map.of()));
         }
         return servers;
     }

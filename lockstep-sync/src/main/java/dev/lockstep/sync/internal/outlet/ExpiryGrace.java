@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.outlet;
 
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 
 /**
  * Adds a grace to the expiry times that are written to a target which is not in step yet.
@@ -18,10 +18,10 @@ public final class ExpiryGrace {
 
     private ExpiryGrace() {}
 
-    /** @throws Obstacle if the time is so late that it could be mistaken for one with grace */
+    /** @throws OperatorNeededException if the time is so late that it could be mistaken for one with grace */
     public static long graced(long expireAt) {
         if (expireAt >= GRACE) {
-            throw new Obstacle(
+            throw new OperatorNeededException(
                     "A key expires at " + expireAt + " ms, more than 35,000 years from now; expected less than " + GRACE
                             + ". Give it a time that is sooner, or none");
         }

@@ -1,13 +1,13 @@
 package dev.lockstep.sync.internal.outlet;
 
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.command.Words;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.server.Keyspace;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.SlotView;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.KeySlot;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
@@ -26,7 +26,7 @@ public final class KeyWalk {
     /* The scan sees every key that exists throughout, unless its slot moves from a node that is not scanned yet to one that is. So
      * each node is asked for its slots before and after. If they differ, or slots are moving, the scan fails. */
 
-    private static final Words KEYSPACE = Words.of("INFO", "keyspace");
+    private static final CommandWords KEYSPACE = CommandWords.of("INFO", "keyspace");
 
     public enum Wanted {
         ALL,
@@ -36,7 +36,8 @@ public final class KeyWalk {
 
     /** Handles the keys of one page. */
     public interface Step {
-        void take(Replies node, Outlet outlet, int database, List<byte[]> keys) throws Setback, InterruptedException;
+        void take(Replies node, TargetNode primary, int database, List<byte[]> keys)
+                throws RetryLaterException, InterruptedException;
     }
 
     /**
@@ -56,45 +57,46 @@ public final class KeyWalk {
         }
     }
 
-    private record Place(Outlet outlet, int database) {}
+    private record Place(TargetNode primary, int database) {}
 
-    private final Outlets outlets;
+    private final TargetNodes primaries;
     private final Scope scope;
     private final Step step;
     private final ArrayDeque<Place> left = new ArrayDeque<>();
-    private final Map<Outlet, BitSet> owned = new HashMap<>();
+    private final Map<TargetNode, BitSet> owned = new HashMap<>();
     private String cursor = "0";
 
-    public KeyWalk(Outlets outlets, Scope scope, Wanted wanted, Step step) throws Setback, InterruptedException {
-        this.outlets = outlets;
+    public KeyWalk(TargetNodes primaries, Scope scope, Wanted wanted, Step step)
+            throws RetryLaterException, InterruptedException {
+        this.primaries = primaries;
         this.scope = scope;
         this.step = step;
-        for (Outlet outlet : outlets.all()) {
-            if (outlets.isSharded()) {
-                owned.put(outlet, slotsOf(outlet));
+        for (TargetNode primary : primaries.all()) {
+            if (primaries.isSharded()) {
+                owned.put(primary, slotsOf(primary));
             }
-            for (int database : databases(outlet, wanted)) {
+            for (int database : databases(primary, wanted)) {
                 if (scope.has(database)) {
-                    left.add(new Place(outlet, database));
+                    left.add(new Place(primary, database));
                 }
             }
         }
     }
 
-    void run() throws Setback, InterruptedException {
+    void run() throws RetryLaterException, InterruptedException {
         while (page()) {
             // each page is handled by the step
         }
     }
 
     /** Handles the next page; false if it was the last. */
-    public boolean page() throws Setback, InterruptedException {
+    public boolean page() throws RetryLaterException, InterruptedException {
         Place place = left.peek();
         if (place != null) {
             take(place);
         }
         if (left.isEmpty()) {
-            for (Map.Entry<Outlet, BitSet> before : owned.entrySet()) {
+            for (Map.Entry<TargetNode, BitSet> before : owned.entrySet()) {
                 if (!slotsOf(before.getKey()).equals(before.getValue())) {
                     throw moving();
                 }
@@ -103,10 +105,10 @@ public final class KeyWalk {
         return !left.isEmpty();
     }
 
-    private void take(Place place) throws Setback, InterruptedException {
-        Replies node = place.outlet().replies();
+    private void take(Place place) throws RetryLaterException, InterruptedException {
+        Replies node = place.primary().replies();
         select(node, place.database());
-        List<Reply> page = Replies.elements(node.ask(Words.of("SCAN", cursor, "COUNT", "1000")));
+        List<Reply> page = Replies.elements(node.ask(CommandWords.of("SCAN", cursor, "COUNT", "1000")));
         cursor = String.valueOf(Replies.text(page.get(0)));
         List<byte[]> keys = new ArrayList<>();
         for (Reply key : Replies.elements(page.get(1))) {
@@ -115,7 +117,7 @@ public final class KeyWalk {
                 keys.add(name);
             }
         }
-        step.take(node, place.outlet(), place.database(), keys);
+        step.take(node, place.primary(), place.database(), keys);
         leave(node, place.database());
         if (cursor.equals("0")) {
             left.remove();
@@ -123,15 +125,15 @@ public final class KeyWalk {
     }
 
     /** A connection has database 0 selected, and {@link #leave} restores that. */
-    static void select(Replies node, int database) throws Setback, InterruptedException {
+    static void select(Replies node, int database) throws RetryLaterException, InterruptedException {
         if (database != 0) {
-            node.ask(Words.of("SELECT", Integer.toString(database)));
+            node.ask(CommandWords.of("SELECT", Integer.toString(database)));
         }
     }
 
-    static void leave(Replies node, int database) throws Setback, InterruptedException {
+    static void leave(Replies node, int database) throws RetryLaterException, InterruptedException {
         if (database != 0) {
-            node.ask(Words.of("SELECT", "0"));
+            node.ask(CommandWords.of("SELECT", "0"));
         }
     }
 
@@ -139,14 +141,15 @@ public final class KeyWalk {
         return !(database == 0 && OwnKeys.has(ByteBuffer.wrap(key))) && scope.has(database, key);
     }
 
-    private List<Integer> databases(Outlet outlet, Wanted wanted) throws Setback, InterruptedException {
-        if (outlets.isSharded() && wanted == Wanted.ALL) {
+    private List<Integer> databases(TargetNode primary, Wanted wanted)
+            throws RetryLaterException, InterruptedException {
+        if (primaries.isSharded() && wanted == Wanted.ALL) {
             return List.of(0);
         }
-        Replies node = outlet.replies();
+        Replies node = primary.replies();
         // The lease may expire at any time, so one transaction counts the keys and checks the lease.
-        List<Reply> told = outlets.owns(outlet, 0)
-                ? node.together(KEYSPACE, Words.of("PTTL", OwnKeys.OWNER))
+        List<Reply> told = primaries.owns(primary, 0)
+                ? node.together(KEYSPACE, CommandWords.of("PTTL", OwnKeys.OWNER))
                 : List.of(node.ask(KEYSPACE));
         boolean leased = told.size() > 1 && told.get(1) instanceof Reply.Count time && time.value() >= 0;
         List<Integer> found = new ArrayList<>();
@@ -159,16 +162,16 @@ public final class KeyWalk {
         return found;
     }
 
-    private BitSet slotsOf(Outlet outlet) throws Setback, InterruptedException {
-        Reply told = outlet.replies().ask(Words.of("CLUSTER", "NODES"));
+    private BitSet slotsOf(TargetNode primary) throws RetryLaterException, InterruptedException {
+        Reply told = primary.replies().ask(CommandWords.of("CLUSTER", "NODES"));
         SlotView view;
         try {
             view = SlotView.parse(String.valueOf(Replies.text(told)));
         } catch (IllegalArgumentException e) {
-            throw new Setback(outlet.node() + " does not say which slots it owns: " + e.getMessage());
+            throw new RetryLaterException(primary.node() + " does not say which slots it owns: " + e.getMessage());
         }
         if (!view.isPrimary()) {
-            throw new Setback(outlet.node() + " is not a primary of the target any more");
+            throw new RetryLaterException(primary.node() + " is not a primary of the target any more");
         }
         if (!view.isAtRest()) {
             throw moving();
@@ -176,8 +179,8 @@ public final class KeyWalk {
         return view.owned();
     }
 
-    private static Setback moving() {
-        return new Setback(
+    private static RetryLaterException moving() {
+        return new RetryLaterException(
                 "slots of the target are moving, and all of its keys have to be looked at; waiting for that");
     }
 }

@@ -1,10 +1,10 @@
 package dev.lockstep.sync.internal.outlet;
 
-import dev.lockstep.sync.internal.command.Words;
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.server.Replies;
-import dev.lockstep.sync.internal.trouble.Obstacle;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -17,8 +17,8 @@ public final class LeaseKeeper implements AutoCloseable {
 
     private final CopyContext context;
     private final Thread thread;
-    private CopyMemory memory = CopyMemory.NOTHING;
-    private @Nullable Outlet outlet;
+    private CopyRecord memory = CopyRecord.NOTHING;
+    private @Nullable TargetNode primary;
     private volatile @Nullable RuntimeException failure;
 
     private LeaseKeeper(CopyContext context) {
@@ -32,9 +32,9 @@ public final class LeaseKeeper implements AutoCloseable {
         LeaseKeeper keeper = new LeaseKeeper(context);
         try {
             keeper.take();
-        } catch (Setback e) {
+        } catch (RetryLaterException e) {
             keeper.close();
-            throw new Obstacle("The target cannot be taken: " + e.getMessage());
+            throw new OperatorNeededException("The target cannot be taken: " + e.getMessage());
         } catch (RuntimeException e) {
             keeper.close();
             throw e;
@@ -43,35 +43,35 @@ public final class LeaseKeeper implements AutoCloseable {
         return keeper;
     }
 
-    private void take() throws Setback, InterruptedException {
+    private void take() throws RetryLaterException, InterruptedException {
         Replies node = node();
         context.ownership().acquire(node);
-        byte[] own = Replies.bytes(node.ask(Words.of("DUMP", OwnKeys.EPOCH)));
+        byte[] own = Replies.bytes(node.ask(CommandWords.of("DUMP", OwnKeys.EPOCH)));
         if (own == null) {
-            throw new Setback("what was written there is gone again");
+            throw new RetryLaterException("what was written there is gone again");
         }
         context.learnt(TargetFacts.ask(node, context.target().isSharded(), own));
         memory = TargetStore.memory(node);
     }
 
-    private Replies node() throws Setback, InterruptedException {
-        Outlet now = outlet;
+    private Replies node() throws RetryLaterException, InterruptedException {
+        TargetNode now = primary;
         if (now == null || now.link().isLost()) {
             now = context.connectToRecords();
-            outlet = now;
+            primary = now;
         }
         return now.replies();
     }
 
     private void disconnect() {
-        if (outlet != null) {
-            outlet.close();
-            outlet = null;
+        if (primary != null) {
+            primary.close();
+            primary = null;
         }
     }
 
     /** The target's record of a copy at the time when the lease was taken. */
-    public CopyMemory memory() {
+    public CopyRecord memory() {
         return memory;
     }
 
@@ -80,7 +80,7 @@ public final class LeaseKeeper implements AutoCloseable {
             try {
                 Thread.sleep(RENEW_MILLIS);
                 context.ownership().renew(node());
-            } catch (Setback e) {
+            } catch (RetryLaterException e) {
                 LOG.info("The lease of the target could not be prolonged: {}", e.getMessage());
                 disconnect();
             } catch (InterruptedException e) {
@@ -111,10 +111,10 @@ public final class LeaseKeeper implements AutoCloseable {
         thread.interrupt();
         try {
             thread.join(context.patience().toMillis());
-            if (outlet != null) {
+            if (primary != null) {
                 context.ownership().release(node());
             }
-        } catch (Setback | RuntimeException e) {
+        } catch (RetryLaterException | RuntimeException e) {
             LOG.info("The lease of the target ends by itself: {}", e.getMessage());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

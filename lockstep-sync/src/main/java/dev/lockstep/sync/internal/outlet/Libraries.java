@@ -1,10 +1,10 @@
 package dev.lockstep.sync.internal.outlet;
 
-import dev.lockstep.sync.internal.command.Words;
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.trouble.Obstacle;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
@@ -53,7 +53,7 @@ public final class Libraries {
      * @param names contains null if a name is unknown
      */
     public synchronized void copied(int lane, Set<@Nullable String> names, Iterable<Replies> nodes)
-            throws Setback, InterruptedException {
+            throws RetryLaterException, InterruptedException {
         Set<String> known = new HashSet<>();
         for (String name : names) {
             if (name == null) {
@@ -71,7 +71,7 @@ public final class Libraries {
         for (Replies node : nodes) {
             for (String name : of(node)) {
                 if (!wanted.contains(name)) {
-                    node.ask(Words.of("FUNCTION", "DELETE", name));
+                    node.ask(CommandWords.of("FUNCTION", "DELETE", name));
                     LOG.info(
                             "The function library {} was removed from the target: the source has none of that name",
                             name);
@@ -80,12 +80,12 @@ public final class Libraries {
         }
     }
 
-    private static Set<String> of(Replies node) throws Setback, InterruptedException {
+    private static Set<String> of(Replies node) throws RetryLaterException, InterruptedException {
         Set<String> names = new HashSet<>();
         List<Reply> libraries;
         try {
-            libraries = Replies.elements(node.ask(Words.of("FUNCTION", "LIST")));
-        } catch (Obstacle e) {
+            libraries = Replies.elements(node.ask(CommandWords.of("FUNCTION", "LIST")));
+        } catch (OperatorNeededException e) {
             LOG.warn("Function libraries that only the target has are left there: {}", e.getMessage());
             return names;
         }

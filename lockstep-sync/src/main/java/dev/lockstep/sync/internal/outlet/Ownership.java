@@ -1,12 +1,12 @@
 package dev.lockstep.sync.internal.outlet;
 
-import dev.lockstep.sync.internal.command.Words;
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.server.Keyspace;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.trouble.Obstacle;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.InfoText;
 import java.util.List;
 import java.util.Objects;
@@ -58,16 +58,17 @@ public final class Ownership {
     /**
      * Takes the lease. Waits for the end of a lease that is not being renewed.
      *
-     * @throws Obstacle if another live process is the owner; the message names it
+     * @throws OperatorNeededException if another live process is the owner; the message names it
      */
-    void acquire(Replies node) throws Setback, InterruptedException {
+    void acquire(Replies node) throws RetryLaterException, InterruptedException {
         long left = Long.MAX_VALUE;
-        while (!(node.ask(Words.of("SET", OwnKeys.OWNER, owner, "NX", "PX", Long.toString(LEASE_MILLIS)))
+        while (!(node.ask(CommandWords.of("SET", OwnKeys.OWNER, owner, "NX", "PX", Long.toString(LEASE_MILLIS)))
                 instanceof Reply.Status)) {
-            String other = Replies.text(node.ask(Words.of("GET", OwnKeys.OWNER)));
-            long now = Replies.number(node.ask(Words.of("PTTL", OwnKeys.OWNER)), 0);
+            String other = Replies.text(node.ask(CommandWords.of("GET", OwnKeys.OWNER)));
+            long now = Replies.number(node.ask(CommandWords.of("PTTL", OwnKeys.OWNER)), 0);
             if (now > left || now > LEASE_MILLIS) {
-                throw new Obstacle("Another process copies to this target: " + other + ". Stop that one first");
+                throw new OperatorNeededException(
+                        "Another process copies to this target: " + other + ". Stop that one first");
             }
             left = now;
             LockSupport.parkNanos(LOOK_AGAIN_NANOS);
@@ -75,18 +76,18 @@ public final class Ownership {
                 throw new InterruptedException();
             }
         }
-        epoch = Replies.number(node.ask(Words.of("INCR", OwnKeys.EPOCH)), 0);
+        epoch = Replies.number(node.ask(CommandWords.of("INCR", OwnKeys.EPOCH)), 0);
         server = serverRun(node);
     }
 
     /** Renews the lease. Call it every second or two. */
-    void renew(Replies node) throws Setback, InterruptedException {
-        String now = Replies.text(node.ask(Words.of("GET", OwnKeys.OWNER)));
+    void renew(Replies node) throws RetryLaterException, InterruptedException {
+        String now = Replies.text(node.ask(CommandWords.of("GET", OwnKeys.OWNER)));
         if (now == null && mayReturn(node)) {
-            node.ask(Words.of("SET", OwnKeys.OWNER, owner, "NX", "PX", Long.toString(LEASE_MILLIS)));
-            now = Replies.text(node.ask(Words.of("GET", OwnKeys.OWNER)));
+            node.ask(CommandWords.of("SET", OwnKeys.OWNER, owner, "NX", "PX", Long.toString(LEASE_MILLIS)));
+            now = Replies.text(node.ask(CommandWords.of("GET", OwnKeys.OWNER)));
             if (owner.equals(now)) {
-                node.ask(Words.of("SET", OwnKeys.EPOCH, Long.toString(epoch), "NX"));
+                node.ask(CommandWords.of("SET", OwnKeys.EPOCH, Long.toString(epoch), "NX"));
             }
         }
         if (!owner.equals(now)) {
@@ -94,20 +95,20 @@ public final class Ownership {
                     + " does, since this one stood still, or was cut off, for longer than its lease";
             check();
         }
-        node.ask(Words.of("PEXPIRE", OwnKeys.OWNER, Long.toString(LEASE_MILLIS)));
+        node.ask(CommandWords.of("PEXPIRE", OwnKeys.OWNER, Long.toString(LEASE_MILLIS)));
     }
 
     /**
      * Whether this process may take a missing lease again: it expired without a new owner, or the target was emptied.
      *
-     * @throws Obstacle if this is another server, with data of its own
+     * @throws OperatorNeededException if this is another server, with data of its own
      */
-    private boolean mayReturn(Replies node) throws Setback, InterruptedException {
-        String latest = Replies.text(node.ask(Words.of("GET", OwnKeys.EPOCH)));
+    private boolean mayReturn(Replies node) throws RetryLaterException, InterruptedException {
+        String latest = Replies.text(node.ask(CommandWords.of("GET", OwnKeys.EPOCH)));
         if (latest != null) {
             return latest.equals(Long.toString(epoch));
         }
-        boolean empty = Keyspace.of(Replies.info(node.ask(Words.of("INFO", "keyspace"))))
+        boolean empty = Keyspace.of(Replies.info(node.ask(CommandWords.of("INFO", "keyspace"))))
                 .isEmpty();
         if (!empty && !serverRun(node).equals(server)) {
             lost = node + " does not know of this copy, and holds other data; expected the server that was copied"
@@ -117,22 +118,22 @@ public final class Ownership {
         return true;
     }
 
-    private static String serverRun(Replies node) throws Setback, InterruptedException {
-        InfoText server = Replies.info(node.ask(Words.of("INFO", "server")));
+    private static String serverRun(Replies node) throws RetryLaterException, InterruptedException {
+        InfoText server = Replies.info(node.ask(CommandWords.of("INFO", "server")));
         return Objects.requireNonNullElse(server.field("run_id"), "unknown");
     }
 
     /** Kills the connections of former owners at a node. */
-    void expelOthers(Replies node) throws Setback, InterruptedException {
-        String list = Replies.text(node.ask(Words.of("CLIENT", "LIST", "TYPE", "NORMAL")));
+    void expelOthers(Replies node) throws RetryLaterException, InterruptedException {
+        String list = Replies.text(node.ask(CommandWords.of("CLIENT", "LIST", "TYPE", "NORMAL")));
         for (String line : String.valueOf(list).split("\n", -1)) {
             String name = field(line, "name=");
             String id = field(line, "id=");
             if (name != null && id != null && name.startsWith(NAME) && !name.equals(connectionName())) {
-                node.send(Words.of("CLIENT", "KILL", "ID", id)); // it may be gone already
+                node.send(CommandWords.of("CLIENT", "KILL", "ID", id)); // it may be gone already
             }
         }
-        node.ask(Words.of("PING"));
+        node.ask(CommandWords.of("PING"));
     }
 
     private static @Nullable String field(String line, String name) {
@@ -144,25 +145,25 @@ public final class Ownership {
         return null;
     }
 
-    /** @throws Obstacle if another process is the owner, or the target is another server now */
+    /** @throws OperatorNeededException if another process is the owner, or the target is another server now */
     public void check() {
         String why = lost;
         if (why != null) {
-            throw new Obstacle(why);
+            throw new OperatorNeededException(why);
         }
     }
 
     /** The commands that restore the lease and the epoch, for the transaction that flushes the target. */
-    public List<Words> claim() {
+    public List<CommandWords> claim() {
         return List.of(
-                Words.of("SET", OwnKeys.OWNER, owner, "PX", Long.toString(LEASE_MILLIS)),
-                Words.of("SET", OwnKeys.EPOCH, Long.toString(epoch)));
+                CommandWords.of("SET", OwnKeys.OWNER, owner, "PX", Long.toString(LEASE_MILLIS)),
+                CommandWords.of("SET", OwnKeys.EPOCH, Long.toString(epoch)));
     }
 
     /** Deletes the lease, so that a successor need not wait. */
-    void release(Replies node) throws Setback, InterruptedException {
-        if (owner.equals(Replies.text(node.ask(Words.of("GET", OwnKeys.OWNER))))) {
-            node.ask(Words.of("DEL", OwnKeys.OWNER));
+    void release(Replies node) throws RetryLaterException, InterruptedException {
+        if (owner.equals(Replies.text(node.ask(CommandWords.of("GET", OwnKeys.OWNER))))) {
+            node.ask(CommandWords.of("DEL", OwnKeys.OWNER));
         }
     }
 }

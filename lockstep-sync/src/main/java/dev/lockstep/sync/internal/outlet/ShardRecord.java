@@ -1,8 +1,8 @@
 package dev.lockstep.sync.internal.outlet;
 
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.trouble.Divergence;
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.DivergenceException;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.SlotRange;
 import java.util.HashMap;
 import java.util.List;
@@ -33,7 +33,7 @@ public record ShardRecord(
         long offset,
         int database,
         long copiedTo,
-        int mends,
+        int repairs,
         String snapshot,
         List<SlotRange> slots) {
 
@@ -56,36 +56,37 @@ public record ShardRecord(
     }
 
     public ShardRecord in(Phase next) {
-        return new ShardRecord(lane, copyId, next, history, offset, database, copiedTo, mends, snapshot, slots);
+        return new ShardRecord(lane, copyId, next, history, offset, database, copiedTo, repairs, snapshot, slots);
     }
 
     public ShardRecord at(String newHistory, long newOffset, int newDatabase) {
         return new ShardRecord(
-                lane, copyId, phase, newHistory, newOffset, newDatabase, copiedTo, mends, snapshot, slots);
+                lane, copyId, phase, newHistory, newOffset, newDatabase, copiedTo, repairs, snapshot, slots);
     }
 
     public ShardRecord owning(List<SlotRange> newSlots) {
-        return new ShardRecord(lane, copyId, phase, history, offset, database, copiedTo, mends, snapshot, newSlots);
+        return new ShardRecord(lane, copyId, phase, history, offset, database, copiedTo, repairs, snapshot, newSlots);
     }
 
     public ShardRecord copiedTo(long newCopiedTo) {
-        return new ShardRecord(lane, copyId, phase, history, offset, database, newCopiedTo, mends, snapshot, slots);
+        return new ShardRecord(lane, copyId, phase, history, offset, database, newCopiedTo, repairs, snapshot, slots);
     }
 
-    public ShardRecord mended() {
-        return new ShardRecord(lane, copyId, phase, history, offset, database, copiedTo, mends + 1, snapshot, slots);
+    public ShardRecord repaired() {
+        return new ShardRecord(lane, copyId, phase, history, offset, database, copiedTo, repairs + 1, snapshot, slots);
     }
 
     /**
      * The record to resume from, if a server of the target has only the data that it had when this record was written.
      *
      * @param latest written after this, or right before it
-     * @throws Divergence if the stream cannot restore what that server lacks
+     * @throws DivergenceException if the stream cannot restore what that server lacks
      */
     ShardRecord until(ShardRecord latest) {
         boolean isOlder = offset < latest.offset;
-        if (copyId != latest.copyId || mends < latest.mends || (isOlder && !slots.equals(latest.slots))) {
-            throw new Divergence("a server of the target has come back with data that is too old to continue from");
+        if (copyId != latest.copyId || repairs < latest.repairs || (isOlder && !slots.equals(latest.slots))) {
+            throw new DivergenceException(
+                    "a server of the target has come back with data that is too old to continue from");
         }
         ShardRecord earlier = isOlder ? this : latest;
         return earlier.copiedTo(Math.min(copiedTo, latest.copiedTo))
@@ -95,7 +96,7 @@ public record ShardRecord(
     /**
      * Reads what {@link #toString()} wrote.
      *
-     * @throws Obstacle if it is something else
+     * @throws OperatorNeededException if it is something else
      */
     public static ShardRecord parse(int lane, String text) {
         Map<String, String> fields = new HashMap<>();
@@ -121,7 +122,7 @@ public record ShardRecord(
                             .map(ShardRecord::range)
                             .toList());
         } catch (IllegalArgumentException e) {
-            throw new Obstacle(
+            throw new OperatorNeededException(
                     "The target's record of source shard " + lane + " says \"" + text + "\", which cannot be read ("
                             + e.getMessage() + "). Was it written by a newer version? Delete the keys that begin with "
                             + OwnKeys.PREFIX + " for a new full copy",
@@ -145,7 +146,8 @@ public record ShardRecord(
     @Override
     public String toString() {
         return "generation=" + copyId + " phase=" + phase + " history=" + history
-                + " offset=" + offset + " database=" + database + " mark=" + copiedTo + " mends=" + mends + " snapshot="
+                + " offset=" + offset + " database=" + database + " mark=" + copiedTo + " mends=" + repairs
+                + " snapshot="
                 + snapshot + " slots="
                 + slots.stream()
                         .map(range -> range.first() + "-" + range.last())

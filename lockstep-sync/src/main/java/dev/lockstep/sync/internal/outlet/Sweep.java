@@ -9,7 +9,7 @@ import dev.lockstep.sync.internal.server.ExpiryTimes;
 import dev.lockstep.sync.internal.server.PassingErrors;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import io.netty.buffer.ByteBuf;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -30,27 +30,27 @@ public final class Sweep {
     private static final byte[] UNLINK = ascii("UNLINK");
     private static final byte[] PEXPIREAT = ascii("PEXPIREAT");
 
-    private final Outlets outlets;
+    private final TargetNodes primaries;
     private final BitSet slots;
     private final Selection selection;
 
     /** @param slots Redis Cluster slots, even if the target is not a cluster */
-    public Sweep(Outlets outlets, BitSet slots, Selection selection) {
+    public Sweep(TargetNodes primaries, BitSet slots, Selection selection) {
         this.selection = selection;
-        this.outlets = outlets;
+        this.primaries = primaries;
         this.slots = slots;
     }
 
     /** Removes all keys, of one database or (-1) of all. */
-    public void all(int only) throws Setback, InterruptedException {
-        walk(only, (node, outlet, database, keys) -> remove(outlet, keys)).run();
+    public void all(int only) throws RetryLaterException, InterruptedException {
+        walk(only, (node, primary, database, keys) -> remove(primary, keys)).run();
     }
 
     /** Removes the keys that are known not to be in this set. */
-    public void allBut(KeyHashes present) throws Setback, InterruptedException {
-        walk(-1, (node, outlet, database, keys) -> {
+    public void allBut(KeyHashes present) throws RetryLaterException, InterruptedException {
+        walk(-1, (node, primary, database, keys) -> {
                     keys.removeIf(key -> !present.lacks(database, ByteBuffer.wrap(key)));
-                    remove(outlet, keys);
+                    remove(primary, keys);
                 })
                 .run();
     }
@@ -59,10 +59,10 @@ public final class Sweep {
     public record Count(long all, long lacking) {}
 
     /** Counts, and changes nothing. */
-    public Count count(KeyHashes present) throws Setback, InterruptedException {
+    public Count count(KeyHashes present) throws RetryLaterException, InterruptedException {
         long[] all = {0};
         long[] lacking = {0};
-        walk(-1, (node, outlet, database, keys) -> {
+        walk(-1, (node, primary, database, keys) -> {
                     all[0] += keys.size();
                     lacking[0] += keys.stream()
                             .filter(key -> present.lacks(database, ByteBuffer.wrap(key)))
@@ -73,9 +73,9 @@ public final class Sweep {
     }
 
     /** Whether the target has no such key. Returns false if a few pages of a scan do not settle that. */
-    public boolean findsNothing() throws Setback, InterruptedException {
+    public boolean findsNothing() throws RetryLaterException, InterruptedException {
         boolean[] found = {false};
-        KeyWalk walk = walk(-1, (node, outlet, database, keys) -> found[0] |= !keys.isEmpty());
+        KeyWalk walk = walk(-1, (node, primary, database, keys) -> found[0] |= !keys.isEmpty());
         for (int page = 0; page < FEW_PAGES; page++) {
             boolean more = walk.page();
             if (found[0]) {
@@ -89,9 +89,9 @@ public final class Sweep {
     }
 
     /** Whether the target has such a key. Scans as far as needed. */
-    public boolean findsSome() throws Setback, InterruptedException {
+    public boolean findsSome() throws RetryLaterException, InterruptedException {
         boolean[] found = {false};
-        KeyWalk walk = walk(-1, (node, outlet, database, keys) -> found[0] |= !keys.isEmpty());
+        KeyWalk walk = walk(-1, (node, primary, database, keys) -> found[0] |= !keys.isEmpty());
         while (walk.page() && !found[0]) {
             // until a key is found
         }
@@ -99,16 +99,17 @@ public final class Sweep {
     }
 
     /** Removes the {@link ExpiryGrace#GRACE grace} from expiry times, page by page. */
-    public KeyWalk trueTimes() throws Setback, InterruptedException {
+    public KeyWalk trueTimes() throws RetryLaterException, InterruptedException {
         return new KeyWalk(
-                outlets,
+                primaries,
                 new KeyWalk.Scope(slots, selection, -1),
                 KeyWalk.Wanted.EXPIRING,
-                (node, outlet, database, keys) -> trueTimes(node, outlet, keys));
+                (node, primary, database, keys) -> trueTimes(node, primary, keys));
     }
 
     /** Removes the grace from some keys in the selected database of one node. */
-    static void trueTimes(Replies node, Outlet outlet, List<byte[]> keys) throws Setback, InterruptedException {
+    static void trueTimes(Replies node, TargetNode primary, List<byte[]> keys)
+            throws RetryLaterException, InterruptedException {
         if (keys.isEmpty()) {
             return;
         }
@@ -116,7 +117,7 @@ public final class Sweep {
         long clock = expiries.clock(node);
         long[] times = new long[keys.size()];
         int[] told = {0};
-        call(outlet, keys, expiries.command(), null, reply -> times[told[0]++] = expiries.of(reply, clock));
+        call(primary, keys, expiries.command(), null, reply -> times[told[0]++] = expiries.of(reply, clock));
         List<byte[]> graced = new ArrayList<>();
         List<byte[]> late = new ArrayList<>();
         for (int i = 0; i < times.length; i++) {
@@ -125,19 +126,19 @@ public final class Sweep {
                 late.add(number(ExpiryGrace.trueTime(times[i])));
             }
         }
-        call(outlet, graced, PEXPIREAT, late, reply -> {});
+        call(primary, graced, PEXPIREAT, late, reply -> {});
     }
 
     private static byte[] number(long number) {
         return ascii(Long.toString(number));
     }
 
-    private KeyWalk walk(int only, KeyWalk.Step step) throws Setback, InterruptedException {
-        return new KeyWalk(outlets, new KeyWalk.Scope(slots, selection, only), KeyWalk.Wanted.ALL, step);
+    private KeyWalk walk(int only, KeyWalk.Step step) throws RetryLaterException, InterruptedException {
+        return new KeyWalk(primaries, new KeyWalk.Scope(slots, selection, only), KeyWalk.Wanted.ALL, step);
     }
 
-    private static void remove(Outlet outlet, List<byte[]> keys) throws Setback, InterruptedException {
-        call(outlet, keys, UNLINK, null, reply -> {});
+    private static void remove(TargetNode primary, List<byte[]> keys) throws RetryLaterException, InterruptedException {
+        call(primary, keys, UNLINK, null, reply -> {});
     }
 
     /**
@@ -146,8 +147,12 @@ public final class Sweep {
      * @param more the argument after each key; null for none
      */
     private static void call(
-            Outlet outlet, List<byte[]> keys, byte[] command, @Nullable List<byte[]> more, Consumer<Reply> receiver)
-            throws Setback, InterruptedException {
+            TargetNode primary,
+            List<byte[]> keys,
+            byte[] command,
+            @Nullable List<byte[]> more,
+            Consumer<Reply> receiver)
+            throws RetryLaterException, InterruptedException {
         if (keys.isEmpty()) {
             return;
         }
@@ -155,9 +160,9 @@ public final class Sweep {
         // each throttled page.
         boolean throttled = Arrays.equals(command, UNLINK);
         if (throttled) {
-            outlet.take(keys.size());
+            primary.take(keys.size());
         }
-        ByteBuf out = outlet.link().buffer(64 * keys.size());
+        ByteBuf out = primary.link().buffer(64 * keys.size());
         for (int i = 0; i < keys.size(); i++) {
             Resp.header(out, '*', more == null ? 2 : 3);
             Resp.bulk(out, command);
@@ -166,13 +171,13 @@ public final class Sweep {
                 Resp.bulk(out, more.get(i));
             }
         }
-        outlet.send(
+        primary.send(
                 out,
                 keys.size(),
                 reply -> {
                     if (reply instanceof Reply.Failure failure) {
-                        outlet.fail(new Outlet.Trouble(
-                                outlet.node() + " answered " + new String(command, StandardCharsets.US_ASCII)
+                        primary.fail(new TargetNode.Trouble(
+                                primary.node() + " answered " + new String(command, StandardCharsets.US_ASCII)
                                         + " with: " + failure.text(),
                                 !PassingErrors.isPassing(failure),
                                 -1));
@@ -180,6 +185,6 @@ public final class Sweep {
                     receiver.accept(reply);
                 },
                 throttled);
-        outlet.drain();
+        primary.drain();
     }
 }

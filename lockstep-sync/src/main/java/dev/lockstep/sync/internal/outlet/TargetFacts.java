@@ -1,13 +1,13 @@
 package dev.lockstep.sync.internal.outlet;
 
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.TargetShape;
-import dev.lockstep.sync.internal.command.Words;
 import dev.lockstep.sync.internal.key.HashKey;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.security.SecureRandom;
 import java.util.ArrayList;
 import java.util.EnumSet;
@@ -28,7 +28,8 @@ record TargetFacts(TargetShape shape, @Nullable RdbFormat format, HashKey hashKe
     private static final int MOST_DATABASES = 1 << 20;
 
     /** @param payload what the node answers to DUMP */
-    static TargetFacts ask(Replies node, boolean sharded, byte[] payload) throws Setback, InterruptedException {
+    static TargetFacts ask(Replies node, boolean sharded, byte[] payload)
+            throws RetryLaterException, InterruptedException {
         SecureRandom random = new SecureRandom();
         return new TargetFacts(
                 new TargetShape(sharded, sharded ? 1 : databases(node), unknown(node)),
@@ -37,24 +38,24 @@ record TargetFacts(TargetShape shape, @Nullable RdbFormat format, HashKey hashKe
                 () -> random.nextLong() >>> 1);
     }
 
-    private static int databases(Replies node) throws Setback, InterruptedException {
-        List<Reply> told = Replies.elements(node.askOrError(Words.of("CONFIG", "GET", "databases")));
+    private static int databases(Replies node) throws RetryLaterException, InterruptedException {
+        List<Reply> told = Replies.elements(node.askOrError(CommandWords.of("CONFIG", "GET", "databases")));
         return told.size() < 2 ? countDatabases(node) : Integer.parseInt(String.valueOf(Replies.text(told.get(1))));
     }
 
     /** Managed services have no CONFIG. */
-    private static int countDatabases(Replies node) throws Setback, InterruptedException {
+    private static int countDatabases(Replies node) throws RetryLaterException, InterruptedException {
         int there = 1;
         int missing = MOST_DATABASES;
         while (missing - there > 1) {
             int next = there < 16 && missing > 16 ? 16 : (there + missing) >>> 1;
-            if (node.askOrError(Words.of("SELECT", Integer.toString(next - 1))) instanceof Reply.Failure) {
+            if (node.askOrError(CommandWords.of("SELECT", Integer.toString(next - 1))) instanceof Reply.Failure) {
                 missing = next;
             } else {
                 there = next;
             }
         }
-        node.ask(Words.of("SELECT", "0"));
+        node.ask(CommandWords.of("SELECT", "0"));
         return there;
     }
 
@@ -62,7 +63,7 @@ record TargetFacts(TargetShape shape, @Nullable RdbFormat format, HashKey hashKe
      * Asks only for commands without a subcommand: the others that change keys are older than any target. A server that does not
      * answer is assumed to know all.
      */
-    private static Set<ReplicatedCommand> unknown(Replies node) throws Setback, InterruptedException {
+    private static Set<ReplicatedCommand> unknown(Replies node) throws RetryLaterException, InterruptedException {
         List<ReplicatedCommand> commands = new ArrayList<>();
         List<String> question = new ArrayList<>(List.of("COMMAND", "INFO"));
         for (ReplicatedCommand command : ReplicatedCommand.values()) {
@@ -71,7 +72,7 @@ record TargetFacts(TargetShape shape, @Nullable RdbFormat format, HashKey hashKe
                 question.add(command.words());
             }
         }
-        List<Reply> told = Replies.elements(node.askOrError(Words.of(question.toArray(String[]::new))));
+        List<Reply> told = Replies.elements(node.askOrError(CommandWords.of(question.toArray(String[]::new))));
         Set<ReplicatedCommand> unknown = EnumSet.noneOf(ReplicatedCommand.class);
         if (told.size() == commands.size()) {
             for (int i = 0; i < commands.size(); i++) {

@@ -2,13 +2,13 @@ package dev.lockstep.sync.internal.outlet;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.command.Words;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.trouble.Divergence;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.DivergenceException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.KeySlot;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -20,65 +20,64 @@ import org.jspecify.annotations.Nullable;
 /** Reads and writes the copy's records in the target: the progress of each slot and of each source shard. Confined to one thread. */
 public final class TargetStore {
 
-    private final Outlets outlets;
+    private final TargetNodes primaries;
     private final Replies records;
     private @Nullable Canaries signs;
 
-    public TargetStore(Outlets outlets) {
-        this.outlets = outlets;
-        this.records = outlets.records().replies();
+    public TargetStore(TargetNodes primaries) {
+        this.primaries = primaries;
+        this.records = primaries.records().replies();
     }
 
     /** Null if the target has no record of the shard. */
     @Nullable
-    public ShardRecord record(int lane) throws Setback, InterruptedException {
-        String text = Replies.text(records.ask(Words.of("HGET", OwnKeys.RECORDS, Integer.toString(lane))));
+    public ShardRecord record(int lane) throws RetryLaterException, InterruptedException {
+        String text = Replies.text(records.ask(CommandWords.of("HGET", OwnKeys.RECORDS, Integer.toString(lane))));
         return text == null ? null : ShardRecord.parse(lane, text);
     }
 
-    public static CopyMemory memory(Replies records) throws Setback, InterruptedException {
-        return CopyMemory.of(records.ask(Words.of("HGETALL", OwnKeys.RECORDS)));
+    public static CopyRecord memory(Replies records) throws RetryLaterException, InterruptedException {
+        return CopyRecord.of(records.ask(CommandWords.of("HGETALL", OwnKeys.RECORDS)));
     }
 
     /** Records the selection and the source. Must precede the record of any shard. */
-    public void write(Selection selection, DeploymentIdentity source) throws Setback, InterruptedException {
-        records.ask(Words.of(
+    public void write(Selection selection, DeploymentIdentity source) throws RetryLaterException, InterruptedException {
+        records.ask(CommandWords.of(
                 "HSET",
                 OwnKeys.RECORDS,
-                CopyMemory.SELECTION,
+                CopyRecord.SELECTION,
                 selection.toString(),
-                CopyMemory.SOURCE,
+                CopyRecord.SOURCE,
                 source.toString(),
-                CopyMemory.FORMAT,
-                Integer.toString(CopyMemory.LATEST)));
+                CopyRecord.FORMAT,
+                Integer.toString(CopyRecord.LATEST)));
     }
 
     /** Deletes the records, which makes the copy's other keys meaningless. */
-    public void forgetCopy() throws Setback, InterruptedException {
-        records.ask(Words.of("DEL", OwnKeys.RECORDS, Notes.KEY));
+    public void forgetCopy() throws RetryLaterException, InterruptedException {
+        records.ask(CommandWords.of("DEL", OwnKeys.RECORDS, CopyNotes.KEY));
     }
 
-    public void forget(int lane) throws Setback, InterruptedException {
-        records.ask(Words.of("HDEL", OwnKeys.RECORDS, Integer.toString(lane)));
+    public void forget(int lane) throws RetryLaterException, InterruptedException {
+        records.ask(CommandWords.of("HDEL", OwnKeys.RECORDS, Integer.toString(lane)));
     }
 
     /** Deletes the records of all shards, so that each gets a new full copy. The copied data stays. */
-    public void forgetAll() throws Setback, InterruptedException {
+    public void forgetAll() throws RetryLaterException, InterruptedException {
         List<String> words = new ArrayList<>(List.of("HDEL", OwnKeys.RECORDS));
         memory(records).lanes().forEach(record -> words.add(Integer.toString(record.lane())));
         if (words.size() > 2) {
-            records.ask(Words.of(
-                    words.toArray(String[]::new)));
+            records.ask(CommandWords.of(words.toArray(String[]::new)));
         }
     }
 
     /** Writes a shard's record, first beside the {@link Canaries}. */
-    public void write(ShardRecord record) throws Setback, InterruptedException {
+    public void write(ShardRecord record) throws RetryLaterException, InterruptedException {
         if (signs != null) {
             signs.remember(record);
         }
-        records.ask(Words.of(
-                "HSET", OwnKeys.RECORDS, Integer.toString(record.lane()), record.toString(), CopyMemory.BEGUN, "1"));
+        records.ask(CommandWords.of(
+                "HSET", OwnKeys.RECORDS, Integer.toString(record.lane()), record.toString(), CopyRecord.BEGUN, "1"));
     }
 
     /** The node of the records, for the other keys in their slot. */
@@ -87,16 +86,17 @@ public final class TargetStore {
     }
 
     /** The offset of each slot that this source shard has written to since its last full copy. */
-    public Map<Integer, Long> checkpoints(ShardRecord record) throws Setback, InterruptedException {
+    public Map<Integer, Long> checkpoints(ShardRecord record) throws RetryLaterException, InterruptedException {
         Map<Integer, Long> offsets = new HashMap<>();
-        int slots = outlets.isSharded() ? KeySlot.COUNT : 1;
+        int slots = primaries.isSharded() ? KeySlot.COUNT : 1;
         String field = field(record.lane());
         List<CompletableFuture<Reply>> asked = new ArrayList<>(slots);
         for (int slot = 0; slot < slots; slot++) {
-            asked.add(outlets.of(slot).replies().send(Words.of("HGET", OwnKeys.checkpoints(slot), field)));
+            asked.add(primaries.of(slot).replies().send(CommandWords.of("HGET", OwnKeys.checkpoints(slot), field)));
         }
         for (int slot = 0; slot < slots; slot++) {
-            Checkpoint checkpoint = Checkpoint.parse(Replies.bytes(records.await(asked.get(slot), Words.of("HGET"))));
+            Checkpoint checkpoint =
+                    Checkpoint.parse(Replies.bytes(records.await(asked.get(slot), CommandWords.of("HGET"))));
             if (checkpoint != null && checkpoint.copyId() == record.copyId()) {
                 offsets.put(slot, checkpoint.offset());
             }
@@ -106,12 +106,12 @@ public final class TargetStore {
 
     /** Makes {@link #turn} check the canaries of this full copy. */
     public Canaries watch(ShardRecord record) {
-        Canaries those = new Canaries(outlets, record);
+        Canaries those = new Canaries(primaries, record);
         signs = those;
         return those;
     }
 
-    /** @throws Divergence if the target has lost what it was given */
+    /** @throws DivergenceException if the target has lost what it was given */
     public void turn(long now) {
         if (signs != null) {
             signs.turn(now);

@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.rdb;
 
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import io.netty.buffer.ByteBuf;
 import java.io.IOException;
 import java.util.function.Supplier;
@@ -81,7 +81,7 @@ public final class CutValue {
         return held() && (stamp.as() == type || stamp.as() == RdbType.SET);
     }
 
-    /** @throws Obstacle if the target needs an older form, and the value is too large to be rewritten or damaged */
+    /** @throws OperatorNeededException if the target needs an older form, and the value is too large to be rewritten or damaged */
     public long payloadLength(RestoreStamp stamp) {
         if (stamp.as() == type) {
             return RestorePayload.length(length());
@@ -94,7 +94,7 @@ public final class CutValue {
     /**
      * Appends its payload, which must be {@link #atHand}.
      *
-     * @throws Obstacle if the target needs an older form, and the value is damaged
+     * @throws OperatorNeededException if the target needs an older form, and the value is damaged
      */
     public void writePayload(ByteBuf out, RestoreStamp stamp) {
         if (!atHand(stamp)) {
@@ -111,15 +111,15 @@ public final class CutValue {
     /**
      * Its payload, whatever its size, to be read from the snapshot.
      *
-     * @throws Obstacle if the target needs an older form, and the value is too large to be rewritten
+     * @throws OperatorNeededException if the target needs an older form, and the value is too large to be rewritten
      */
     public RestorePayload payload(RestoreStamp stamp) {
         long[] cuts = stamp.as() == type
                 ? NOTHING
                 : stamp.as() == RdbType.SET ? null : walk.stream().cutsFor(stamp.as());
         if (cuts == null) {
-            throw new Obstacle("A value of " + length() + " bytes is too large to be rewritten as " + stamp.as()
-                    + ", which is what the target knows: " + here() + ". Copy to a newer server.");
+            throw new OperatorNeededException("A value of " + length() + " bytes is too large to be rewritten as "
+                    + stamp.as() + ", which is what the target knows: " + here() + ". Copy to a newer server.");
         }
         return new RestorePayload(snapshot, stamp, from, window.position(), cuts);
     }
@@ -128,7 +128,7 @@ public final class CutValue {
         if (!rewritten) {
             try {
                 plainSet.rewrite(window.data(), window.pinned(), window.index());
-            } catch (RdbDamage e) {
+            } catch (RdbDamageException e) {
                 throw e.in(here());
             }
             rewritten = true;
@@ -139,7 +139,7 @@ public final class CutValue {
     /**
      * The plain bytes of a string or of a library's code; null if they exceed {@code atMost} or are not in the window.
      *
-     * @throws Obstacle if it does not decompress to its announced length
+     * @throws OperatorNeededException if it does not decompress to its announced length
      */
     public @Nullable RdbString plain(int atMost) {
         if ((type != RdbType.STRING && type != RdbType.FUNCTION) || !held()) {
@@ -147,7 +147,7 @@ public final class CutValue {
         }
         try {
             return plain.read(window.data(), window.pinned(), window.index(), atMost) ? plain : null;
-        } catch (RdbDamage e) {
+        } catch (RdbDamageException e) {
             throw e.in(here());
         }
     }

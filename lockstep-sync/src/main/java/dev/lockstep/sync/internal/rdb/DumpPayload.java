@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.rdb;
 
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
@@ -26,7 +26,7 @@ public final class DumpPayload {
     /**
      * The same value for the target; the same array if nothing has to be changed.
      *
-     * @throws Obstacle if it is damaged, or the target cannot take its type
+     * @throws OperatorNeededException if it is damaged, or the target cannot take its type
      */
     public static byte[] forTarget(byte[] payload, RdbFormat target) {
         RdbFormat written = RdbFormat.ofPayload(payload);
@@ -35,7 +35,7 @@ public final class DumpPayload {
                 .getLong();
         long sum = Crc64.update(0, payload, 0, payload.length - Long.BYTES);
         if (seen != 0 && seen != sum) {
-            throw new Obstacle("A payload of " + payload.length + " bytes has the checksum "
+            throw new OperatorNeededException("A payload of " + payload.length + " bytes has the checksum "
                     + Long.toHexString(seen) + ", and its bytes give " + Long.toHexString(sum)
                     + ": it was damaged on its way");
         }
@@ -48,14 +48,14 @@ public final class DumpPayload {
         int code = payload[0] & 0xff;
         RdbType type = RdbType.of(code, written);
         if (type == null) {
-            throw new Obstacle("A payload of the form " + written.version() + " (" + written.servers()
+            throw new OperatorNeededException("A payload of the form " + written.version() + " (" + written.servers()
                     + ") begins with " + code + ", which is no type that is known. Use a version of Lockstep that knows"
                     + " this server");
         }
         RestoreStamp stamp = RestoreStamp.of(type, target);
         String refusal = stamp.refusal();
         if (refusal != null) {
-            throw new Obstacle(refusal);
+            throw new OperatorNeededException(refusal);
         }
         return code == FUNCTION || stamp.as() == type
                 ? stamped(payload, stamp.version())
@@ -92,12 +92,12 @@ public final class DumpPayload {
                 false);
         try {
             if (splitter.next() != RdbSplitter.Item.KEY) {
-                throw new Obstacle("A payload of " + payload.length + " bytes holds no value");
+                throw new OperatorNeededException("A payload of " + payload.length + " bytes holds no value");
             }
             CutValue value = splitter.value();
             String refusal = value.refusal(stamp);
             if (refusal != null) {
-                throw new Obstacle(refusal);
+                throw new OperatorNeededException(refusal);
             }
             ByteBuf out = Unpooled.buffer(payload.length);
             if (value.atHand(stamp)) {
@@ -110,10 +110,11 @@ public final class DumpPayload {
             }
             return ByteBufUtil.getBytes(out);
         } catch (IOException e) {
-            throw new Obstacle("A payload of " + payload.length + " bytes cannot be read: " + e.getMessage(), e);
+            throw new OperatorNeededException(
+                    "A payload of " + payload.length + " bytes cannot be read: " + e.getMessage(), e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new Obstacle("Interrupted while a payload was rewritten", e);
+            throw new OperatorNeededException("Interrupted while a payload was rewritten", e);
         }
     }
 }

@@ -37,12 +37,12 @@ final class PlainSet {
     /**
      * Rewrites a value that is complete in a buffer.
      *
-     * @throws RdbDamage if it is not a listpack
+     * @throws RdbDamageException if it is not a listpack
      */
     void rewrite(byte[] buffer, int from, int until) {
         int largest = (int) Math.min((long) MOST_PER_BYTE * (until - from), Integer.MAX_VALUE / 2);
         if (!listpack.read(buffer, from, until, largest)) {
-            throw new RdbDamage("a small set says that it is large");
+            throw new RdbDamageException("a small set says that it is large");
         }
         packed = listpack.data();
         at = listpack.from() + HEAD;
@@ -153,7 +153,7 @@ final class PlainSet {
         }
     }
 
-    private static RdbDamage damage() {
-        return new RdbDamage("a small set is not one");
+    private static RdbDamageException damage() {
+        return new RdbDamageException("a small set is not one");
     }
 }

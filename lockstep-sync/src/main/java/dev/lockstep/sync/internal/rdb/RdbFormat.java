@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.rdb;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 
 import dev.lockstep.sync.internal.key.KeyText;
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,12 +26,12 @@ public record RdbFormat(int version) {
     /**
      * Reads the first bytes of a snapshot.
      *
-     * @throws Obstacle if it is not a snapshot, or one of a form that is not known
+     * @throws OperatorNeededException if it is not a snapshot, or one of a form that is not known
      */
     public static RdbFormat ofMagic(byte[] data, int from) {
         String magic = new String(data, from, MAGIC, ISO_8859_1);
         if (!magic.matches("REDIS[0-9]{4}|VALKEY[0-9]{3}")) {
-            throw new Obstacle("The snapshot begins with '" + KeyText.brief(data, from, MAGIC)
+            throw new OperatorNeededException("The snapshot begins with '" + KeyText.brief(data, from, MAGIC)
                     + "'; expected REDIS or VALKEY and a version. What arrived is not a snapshot:"
                     + " check the source's address.");
         }
@@ -39,7 +39,7 @@ public record RdbFormat(int version) {
         // A later version may hold only known types. If not, the copy stops at the unknown type, and names it.
         boolean sound = magic.startsWith("R") ? version >= 1 && version < VALKEY : version >= VALKEY;
         if (!sound) {
-            throw new Obstacle("The snapshot is of the form " + magic
+            throw new OperatorNeededException("The snapshot is of the form " + magic
                     + "; expected REDIS0001 to REDIS0079, or VALKEY080 and later. Nothing of it was copied");
         }
         return new RdbFormat(version);
@@ -49,8 +49,8 @@ public record RdbFormat(int version) {
     public static RdbFormat ofPayload(byte[] payload) {
         int at = payload.length - RestorePayload.FOOTER;
         if (at < 0) {
-            throw new Obstacle("A payload of " + payload.length + " bytes has no room for the " + RestorePayload.FOOTER
-                    + " that tell its version");
+            throw new OperatorNeededException("A payload of " + payload.length + " bytes has no room for the "
+                    + RestorePayload.FOOTER + " that tell its version");
         }
         return new RdbFormat((payload[at] & 0xff) | (payload[at + 1] & 0xff) << 8);
     }

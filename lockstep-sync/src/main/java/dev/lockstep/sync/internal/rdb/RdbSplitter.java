@@ -1,8 +1,8 @@
 package dev.lockstep.sync.internal.rdb;
 
 import dev.lockstep.sync.internal.key.KeyText;
-import dev.lockstep.sync.internal.trouble.Obstacle;
-import dev.lockstep.sync.internal.trouble.SourceMoved;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.SlotsMovedException;
 import dev.lockstep.topology.internal.KeySlot;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
@@ -76,7 +76,7 @@ public final class RdbSplitter {
     /**
      * Goes to the next item; waits until all of it has arrived.
      *
-     * @throws Obstacle if the snapshot ends too early, is damaged, or has something of unknown length
+     * @throws OperatorNeededException if the snapshot ends too early, is damaged, or has something of unknown length
      * @throws IOException if the bytes cannot be read
      */
     public Item next() throws IOException, InterruptedException {
@@ -89,7 +89,7 @@ public final class RdbSplitter {
             }
             item = advance();
             return item;
-        } catch (RdbDamage e) {
+        } catch (RdbDamageException e) {
             throw e.in(place());
         }
     }
@@ -142,7 +142,8 @@ public final class RdbSplitter {
                     if (!facts.format().isValkey()) {
                         throw unknown(code, at);
                     }
-                    throw new SourceMoved("the source made its snapshot while whole slots were on their way to it");
+                    throw new SlotsMovedException(
+                            "the source made its snapshot while whole slots were on their way to it");
                 }
                 default -> {
                     RdbType known = RdbType.of(code, facts.format());
@@ -157,7 +158,7 @@ public final class RdbSplitter {
         }
     }
 
-    private Obstacle unknown(int code, long at) throws IOException, InterruptedException {
+    private OperatorNeededException unknown(int code, long at) throws IOException, InterruptedException {
         String why = RdbUnknown.of(code, facts.format());
         String place = place();
         if (code < FIRST_OPERATION) {
@@ -165,11 +166,12 @@ public final class RdbSplitter {
                 readKey();
                 place = "before the key '" + KeyText.brief(key.data(), key.from(), key.length()) + "' (database " + db
                         + ")";
-            } catch (RdbDamage e) {
+            } catch (RdbDamageException e) {
                 place += " and before one that cannot be read";
             }
         }
-        return new Obstacle("The snapshot cannot be copied beyond byte " + at + ", " + place + ": there stands " + why);
+        return new OperatorNeededException(
+                "The snapshot cannot be copied beyond byte " + at + ", " + place + ": there stands " + why);
     }
 
     private void readKey() throws IOException, InterruptedException {
@@ -177,7 +179,7 @@ public final class RdbSplitter {
         window.pin();
         window.skipString(keyLimit);
         if (!key.readCopy(window.data(), window.pinned(), window.index(), keyLimit)) {
-            throw new RdbDamage(
+            throw new RdbDamageException(
                     "at byte " + at + " a key begins that has more than the " + keyLimit + " bytes that are taken");
         }
         keySeen = true;
@@ -186,7 +188,7 @@ public final class RdbSplitter {
     private void selectDb() throws IOException, InterruptedException {
         long number = window.count();
         if (number > Integer.MAX_VALUE) {
-            throw new RdbDamage("before byte " + window.position() + " the database " + number + " is chosen");
+            throw new RdbDamageException("before byte " + window.position() + " the database " + number + " is chosen");
         }
         db = (int) number;
         facts.beginSlot(-1, 0);
@@ -197,7 +199,7 @@ public final class RdbSplitter {
         long keys = window.count();
         window.count();
         if (slot >= KeySlot.COUNT) {
-            throw new RdbDamage("before byte " + window.position() + " the slot " + slot + " begins");
+            throw new RdbDamageException("before byte " + window.position() + " the slot " + slot + " begins");
         }
         facts.beginSlot((int) slot, keys);
     }
@@ -226,12 +228,12 @@ public final class RdbSplitter {
         long at = window.position();
         long written = window.eight();
         if (checked && written != 0 && written != sum) {
-            throw new Obstacle(
+            throw new OperatorNeededException(
                     "The snapshot's checksum at byte " + at + " is " + Long.toHexString(written)
                             + ", but the bytes before it give " + Long.toHexString(sum)
                             + ": they were damaged on their way or on"
                             + " disk. What was copied of them cannot be trusted; start the copy again.",
-                    new RdbDamage("its checksum is another one"));
+                    new RdbDamageException("its checksum is another one"));
         }
     }
 

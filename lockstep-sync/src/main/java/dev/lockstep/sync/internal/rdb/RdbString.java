@@ -50,7 +50,7 @@ public final class RdbString {
      * Reads a string that is complete in a buffer. Raw bytes are not copied.
      *
      * @return false if it has more than {@code atMost} bytes; then it shows nothing
-     * @throws RdbDamage if it does not decompress to its announced length
+     * @throws RdbDamageException if it does not decompress to its announced length
      */
     boolean read(byte[] buffer, int at, int end, int atMost) {
         int first = buffer[at] & 0xff;
@@ -121,7 +121,7 @@ public final class RdbString {
         int start = lengthAt + headLength(buffer[lengthAt] & 0xff);
         if (!Lzf.decompress(buffer, start, end, scratch, length)) {
             length = 0;
-            throw new RdbDamage("a compressed string does not give the " + plain + " bytes that it says");
+            throw new RdbDamageException("a compressed string does not give the " + plain + " bytes that it says");
         }
         return true;
     }

@@ -42,6 +42,7 @@ public enum RdbType {
 
     /** The type byte. */
     final int code;
+
     final String what;
 
     private final int since;

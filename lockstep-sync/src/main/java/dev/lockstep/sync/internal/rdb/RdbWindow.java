@@ -188,7 +188,7 @@ final class RdbWindow {
             int read = snapshot.read(base + limit, view);
             view.clear();
             if (read < 0) {
-                throw new RdbDamage("the snapshot ends at byte " + (base + limit));
+                throw new RdbDamageException("the snapshot ends at byte " + (base + limit));
             }
             if (read == 0) {
                 throw new IllegalStateException("A snapshot gave no byte and not its end at " + (base + limit));
@@ -220,7 +220,7 @@ final class RdbWindow {
         summed = at;
     }
 
-    private RdbDamage refuse(String what) {
-        return new RdbDamage("at byte " + position() + " " + what);
+    private RdbDamageException refuse(String what) {
+        return new RdbDamageException("at byte " + position() + " " + what);
     }
 }

@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.rdb;
 
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import io.netty.buffer.ByteBuf;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -107,8 +107,9 @@ public final class RestorePayload {
         ByteBuffer filled = room.duplicate();
         int read = snapshot.read(at, room);
         if (read < 1) {
-            throw new Obstacle("The snapshot ends at byte " + at + ", in a value that was seen to reach to byte " + to
-                    + ". It was cut short after it had been read: start the copy again.");
+            throw new OperatorNeededException(
+                    "The snapshot ends at byte " + at + ", in a value that was seen to reach to byte " + to
+                            + ". It was cut short after it had been read: start the copy again.");
         }
         crc = Crc64.update(crc, filled.limit(filled.position() + read));
         out.writerIndex(out.writerIndex() + read);

@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.rdb;
 
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.Map;
@@ -73,7 +73,8 @@ public final class SnapshotFacts {
         try {
             return value == null ? otherwise : Long.parseLong(value);
         } catch (NumberFormatException e) {
-            throw new Obstacle("The snapshot's note '" + name + "' is '" + value + "'; expected a number", e);
+            throw new OperatorNeededException(
+                    "The snapshot's note '" + name + "' is '" + value + "'; expected a number", e);
         }
     }
 

@@ -119,7 +119,7 @@ final class ValueWalk {
             } else if (kind == 5) {
                 window.skipString();
             } else {
-                throw new RdbDamage("at byte " + place + " a module's data cannot have a part of the kind "
+                throw new RdbDamageException("at byte " + place + " a module's data cannot have a part of the kind "
                         + Long.toUnsignedString(kind));
             }
         }

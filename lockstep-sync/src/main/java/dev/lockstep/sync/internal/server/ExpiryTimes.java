@@ -2,8 +2,8 @@ package dev.lockstep.sync.internal.server;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
-import dev.lockstep.sync.internal.command.Words;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -15,7 +15,7 @@ public enum ExpiryTimes {
     ABSOLUTE("PEXPIRETIME"),
     LEFT("PTTL");
 
-    private static final Words TIME = Words.of("TIME");
+    private static final CommandWords TIME = CommandWords.of("TIME");
 
     private final String command;
 
@@ -32,12 +32,12 @@ public enum ExpiryTimes {
         return ascii(command);
     }
 
-    public Words about(byte[] key) {
-        return Words.of(command(), key);
+    public CommandWords about(byte[] key) {
+        return CommandWords.of(command(), key);
     }
 
     /** The server's clock if {@link #LEFT} needs it, else 0. Call it right before asking for expiry times. */
-    public long clock(Replies node) throws Setback, InterruptedException {
+    public long clock(Replies node) throws RetryLaterException, InterruptedException {
         return this == LEFT ? millis(node.ask(TIME)) : 0;
     }
 

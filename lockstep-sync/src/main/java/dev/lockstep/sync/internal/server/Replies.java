@@ -1,8 +1,8 @@
 package dev.lockstep.sync.internal.server;
 
-import dev.lockstep.sync.internal.command.Words;
-import dev.lockstep.sync.internal.trouble.Obstacle;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
@@ -21,18 +21,18 @@ import org.jspecify.annotations.Nullable;
 /** Sends single commands to one node, and waits for the replies. Confined to one thread. */
 public final class Replies {
 
-    private static final Words MULTI = Words.of("MULTI");
-    private static final Words EXEC = Words.of("EXEC");
+    private static final CommandWords MULTI = CommandWords.of("MULTI");
+    private static final CommandWords EXEC = CommandWords.of("EXEC");
 
-    private final Link link;
+    private final ServerLink link;
     private final Duration patience;
 
-    public Replies(Link link, Duration patience) {
+    public Replies(ServerLink link, Duration patience) {
         this.link = link;
         this.patience = patience;
     }
 
-    public CompletableFuture<Reply> send(Words command) {
+    public CompletableFuture<Reply> send(CommandWords command) {
         return link.call(command);
     }
 
@@ -41,20 +41,20 @@ public final class Replies {
     }
 
     /** Sends a command and waits for its reply, which may be a refusal. */
-    public Reply askOrError(Words command) throws Setback, InterruptedException {
+    public Reply askOrError(CommandWords command) throws RetryLaterException, InterruptedException {
         return awaitOrError(send(command), command);
     }
 
     /** Sends a command and waits for its reply. */
-    public Reply ask(Words command) throws Setback, InterruptedException {
+    public Reply ask(CommandWords command) throws RetryLaterException, InterruptedException {
         return await(send(command), command);
     }
 
     /** Sends commands in one transaction, and waits for their replies. */
-    public List<Reply> together(Words... commands) throws Setback, InterruptedException {
+    public List<Reply> together(CommandWords... commands) throws RetryLaterException, InterruptedException {
         List<CompletableFuture<Reply>> queued = new ArrayList<>();
         queued.add(send(MULTI));
-        for (Words command : commands) {
+        for (CommandWords command : commands) {
             queued.add(send(command));
         }
         Reply told = ask(EXEC);
@@ -71,30 +71,32 @@ public final class Replies {
     /**
      * Waits for the reply to a command that was sent.
      *
-     * @throws Setback if it does not come, or is a refusal that may pass
-     * @throws Obstacle if it is another refusal
+     * @throws RetryLaterException if it does not come, or is a refusal that may pass
+     * @throws OperatorNeededException if it is another refusal
      */
-    public Reply await(CompletableFuture<Reply> reply, Words command) throws Setback, InterruptedException {
+    public Reply await(CompletableFuture<Reply> reply, CommandWords command)
+            throws RetryLaterException, InterruptedException {
         Reply told = awaitOrError(reply, command);
         if (told instanceof Reply.Failure failure) {
             String why = link.node() + " answered " + command.name() + " with: " + failure.text();
             if (PassingErrors.isPassing(failure)) {
-                throw new Setback(why);
+                throw new RetryLaterException(why);
             }
-            throw new Obstacle(why + advice(command, failure));
+            throw new OperatorNeededException(why + advice(command, failure));
         }
         return told;
     }
 
     /** As {@link #await}, but returns an error reply instead of throwing. */
-    public Reply awaitOrError(CompletableFuture<Reply> reply, Words command) throws Setback, InterruptedException {
+    public Reply awaitOrError(CompletableFuture<Reply> reply, CommandWords command)
+            throws RetryLaterException, InterruptedException {
         try {
             return reply.get(patience.toNanos(), TimeUnit.NANOSECONDS);
         } catch (TimeoutException e) {
-            throw new Setback(
+            throw new RetryLaterException(
                     link.node() + " did not answer " + command.name() + " within " + patience.toMillis() + " ms");
         } catch (ExecutionException e) {
-            throw Setback.of(e);
+            throw RetryLaterException.of(e);
         }
     }
 
@@ -103,7 +105,7 @@ public final class Replies {
         return link.node().toString();
     }
 
-    private static String advice(Words command, Reply.Failure failure) {
+    private static String advice(CommandWords command, Reply.Failure failure) {
         return failure.is("NOPERM") ? "; grant its user the permission to call " + command.name() : "";
     }
 

@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.server;
 
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import io.netty.buffer.ByteBuf;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayDeque;
@@ -52,7 +52,7 @@ final class ReplyDecoder {
     /**
      * The next reply; null until all of it has arrived. Consumes the bytes that it has decoded.
      *
-     * @throws Obstacle if the bytes are not a reply; the decoder is then of no further use
+     * @throws OperatorNeededException if the bytes are not a reply; the decoder is then of no further use
      */
     @Nullable
     Reply next(ByteBuf in) {
@@ -199,8 +199,8 @@ final class ReplyDecoder {
         }
     }
 
-    private static Obstacle malformed(String seen) {
-        return new Obstacle("Expected a reply of a Redis server in RESP2, got " + seen
+    private static OperatorNeededException malformed(String seen) {
+        return new OperatorNeededException("Expected a reply of a Redis server in RESP2, got " + seen
                 + ". Is this the port of a Redis or Valkey server, with or without TLS as the URI says?");
     }
 }

@@ -1,17 +1,17 @@
 package dev.lockstep.sync.internal.shard;
 
-import dev.lockstep.sync.internal.apply.Doubts;
-import dev.lockstep.sync.internal.apply.LateKeys;
+import dev.lockstep.sync.internal.apply.KeysInDoubt;
 import dev.lockstep.sync.internal.apply.Planner;
+import dev.lockstep.sync.internal.apply.PossiblyExpiredKeys;
 import dev.lockstep.sync.internal.apply.StreamCopy;
 import dev.lockstep.sync.internal.command.Unit;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.GraceRemoval;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
-import dev.lockstep.sync.internal.outlet.TrueTimes;
 import dev.lockstep.sync.internal.spool.Generation;
-import dev.lockstep.sync.internal.trouble.Obstacle;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Position;
 import java.util.Collection;
 import java.util.List;
@@ -40,7 +40,7 @@ final class CatchUp implements StreamCopy.Ahead {
     /** Work that is done page by page, so that renewals in the stream need not wait for its end. */
     private interface Pages {
         /** False if that was the last one. */
-        boolean page() throws Setback, InterruptedException;
+        boolean page() throws RetryLaterException, InterruptedException;
     }
 
     /** The phase in the target's record of the source shard. */
@@ -48,32 +48,32 @@ final class CatchUp implements StreamCopy.Ahead {
         ShardRecord.Phase phase();
 
         /** Records a phase once the replicas have all earlier writes, and waits until they have the record too. */
-        void become(ShardRecord.Phase phase) throws Setback, InterruptedException;
+        void become(ShardRecord.Phase phase) throws RetryLaterException, InterruptedException;
     }
 
     private final Memory memory;
     private final Planner planner;
-    private final Doubts doubts;
-    private final ShardWay way;
+    private final KeysInDoubt doubts;
+    private final CopySession session;
     private final Generation generation;
     private final CopyContext context;
     /** The source's offset when it was last asked, which was after the copy fell behind. */
     private long goal = Long.MAX_VALUE;
 
     private long askedAt;
-    private @Nullable LateKeys late;
+    private @Nullable PossiblyExpiredKeys late;
     private @Nullable Pages pages;
     private boolean timesTrue;
     /** Whether keys that {@code late} does not list may have grace. */
     private boolean othersHaveGrace;
 
-    CatchUp(Memory memory, Planner planner, Doubts doubts, ShardWay way, Generation generation) {
-        this.way = way;
+    CatchUp(Memory memory, Planner planner, KeysInDoubt doubts, CopySession session, Generation generation) {
+        this.session = session;
         this.memory = memory;
         this.planner = planner;
         this.doubts = doubts;
         this.generation = generation;
-        this.context = way.context();
+        this.context = session.context();
         if (memory.phase() == ShardRecord.Phase.CATCH_UP) {
             planner.graceful(true); // as everything has been since the full copy
         } else {
@@ -83,7 +83,7 @@ final class CatchUp implements StreamCopy.Ahead {
 
     private void fallBehind(boolean nothingHasGrace) {
         planner.graceful(true);
-        late = new LateKeys(way.outlets(), doubts, context, nothingHasGrace);
+        late = new PossiblyExpiredKeys(session.primaries(), doubts, context, nothingHasGrace);
         timesTrue = false;
         pages = null;
         goal = Long.MAX_VALUE;
@@ -91,8 +91,8 @@ final class CatchUp implements StreamCopy.Ahead {
     }
 
     @Override
-    public void read(List<Unit> units) throws Setback, InterruptedException {
-        LateKeys looked = late;
+    public void read(List<Unit> units) throws RetryLaterException, InterruptedException {
+        PossiblyExpiredKeys looked = late;
         if (looked == null || units.stream().allMatch(Unit::isEmpty)) {
             return;
         }
@@ -106,7 +106,7 @@ final class CatchUp implements StreamCopy.Ahead {
      * @param inStep whether what arrives is applied at once
      * @param behind whether the copy lags, or no stream arrives
      */
-    void turn(StreamCopy copy, boolean inStep, boolean behind) throws Setback, InterruptedException {
+    void turn(StreamCopy copy, boolean inStep, boolean behind) throws RetryLaterException, InterruptedException {
         if (behind && (pages != null || timesTrue || isLive())) {
             copy.drain(); // what was planned with true times
             fallBehind(isLive());
@@ -139,25 +139,25 @@ final class CatchUp implements StreamCopy.Ahead {
         if (context.now() - askedAt >= AGAIN) {
             askedAt = context.now();
             try {
-                Position stand = way.reader().position();
+                Position stand = session.reader().position();
                 // Offsets of another history say nothing of this one, which the source has left.
                 goal = stand.history().equals(generation.history()) ? stand.offset() : Long.MAX_VALUE;
-            } catch (Setback | Obstacle e) {
+            } catch (RetryLaterException | OperatorNeededException e) {
                 LOG.info("Where the source stands cannot be asked: {}; once more soon", e.getMessage());
             }
         }
         return copy.taken() >= goal;
     }
 
-    private Pages pages() throws Setback, InterruptedException {
+    private Pages pages() throws RetryLaterException, InterruptedException {
         Collection<DatabaseKey> graced = late == null || othersHaveGrace ? null : late.graced();
         if (graced == null) {
             if (memory.phase() != ShardRecord.Phase.BEHIND) {
                 memory.become(ShardRecord.Phase.BEHIND);
             }
-            return way.sweep().trueTimes()::page;
+            return session.sweep().trueTimes()::page;
         }
-        return new TrueTimes(way.outlets(), graced)::page;
+        return new GraceRemoval(session.primaries(), graced)::page;
     }
 
     /** Whether the only work is to wait for the stream. */
@@ -170,12 +170,12 @@ final class CatchUp implements StreamCopy.Ahead {
     }
 
     /** Whether single keys may be repaired, which writes their true expiry times. */
-    boolean mayMend() {
+    boolean mayRepair() {
         return timesTrue || isLive();
     }
 
     /** Called when no key is in doubt. */
-    void mended() throws Setback, InterruptedException {
+    void repaired() throws RetryLaterException, InterruptedException {
         if (timesTrue && !isLive()) {
             if (memory.phase() != ShardRecord.Phase.LIVE) {
                 memory.become(ShardRecord.Phase.LIVE);

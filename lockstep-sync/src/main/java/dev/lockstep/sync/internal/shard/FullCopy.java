@@ -1,19 +1,19 @@
 package dev.lockstep.sync.internal.shard;
 
 import dev.lockstep.sync.internal.apply.DoubtStore;
-import dev.lockstep.sync.internal.apply.Doubts;
+import dev.lockstep.sync.internal.apply.KeysInDoubt;
 import dev.lockstep.sync.internal.apply.SnapshotCopy;
 import dev.lockstep.sync.internal.apply.SnapshotKeys;
 import dev.lockstep.sync.internal.key.KeyHashes;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
-import dev.lockstep.sync.internal.outlet.TargetRefused;
+import dev.lockstep.sync.internal.outlet.TargetRefusedException;
 import dev.lockstep.sync.internal.rdb.ModuleData;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.SnapshotFile;
 import dev.lockstep.sync.internal.spool.StreamStart;
-import dev.lockstep.sync.internal.trouble.Obstacle;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.KeySlot;
 import java.io.IOException;
@@ -30,13 +30,13 @@ final class FullCopy {
     private static final long MARK_EVERY = TimeUnit.SECONDS.toNanos(2);
 
     private final Generation generation;
-    private final ShardWay way;
+    private final CopySession session;
     private final CopyContext context;
 
-    FullCopy(ShardWay way, Generation generation) {
-        this.way = way;
+    FullCopy(CopySession session, Generation generation) {
+        this.session = session;
         this.generation = generation;
-        this.context = way.context();
+        this.context = session.context();
     }
 
     /**
@@ -44,15 +44,15 @@ final class FullCopy {
      *
      * @param remembered null if the target has no record of the shard
      */
-    void begin(@Nullable ShardRecord remembered, ShardMemory memory, Doubts doubts)
-            throws IOException, Setback, InterruptedException {
-        if (!new LossGuard(way).check(remembered, generation)) {
+    void begin(@Nullable ShardRecord remembered, ShardRecordWriter memory, KeysInDoubt doubts)
+            throws IOException, RetryLaterException, InterruptedException {
+        if (!new LossGuard(session).check(remembered, generation)) {
             checkSourceHasKeys();
         }
-        way.evictions().begin();
+        session.evictions().begin();
         StreamStart origin = generation.origin();
         ShardRecord begun = new ShardRecord(
-                way.lane(),
+                session.lane(),
                 context.newCopyId(),
                 ShardRecord.Phase.COPY,
                 origin.history(),
@@ -61,17 +61,17 @@ final class FullCopy {
                 0,
                 0,
                 generation.id(),
-                SlotRange.of(way.slots().get()));
-        way.store().watch(begun).write();
+                SlotRange.of(session.slots().get()));
+        session.store().watch(begun).write();
         memory.write(begun);
         doubts.forgetAll();
-        DoubtStore former = way.doubtStore();
+        DoubtStore former = session.doubtStore();
         former.forget(former.read());
-        way.replicated().await(context::now);
+        session.replicated().await(context::now);
     }
 
     /** An empty source is usually the wrong one, or has lost its data. So it empties the target only if the user asked for that. */
-    private void checkSourceHasKeys() throws IOException, Setback, InterruptedException {
+    private void checkSourceHasKeys() throws IOException, RetryLaterException, InterruptedException {
         SnapshotFile snapshot = generation.snapshot();
         if (context.replacesByNothing() || snapshot == null) {
             return;
@@ -80,20 +80,21 @@ final class FullCopy {
         try {
             own = new SnapshotKeys(snapshot).ownOnly();
         } catch (IOException e) {
-            way.source().check(generation); // a lost source may have caused the generation to be discarded
+            session.source().check(generation); // a lost source may have caused the generation to be discarded
             throw e;
         }
-        if (own < 0 || !way.sweep().findsSome()) {
+        if (own < 0 || !session.sweep().findsSome()) {
             return;
         }
-        if (way.reader().keys() > own) {
-            way.source().abandon(generation, "the source was empty");
-            throw new Setback("the source was empty, and has keys now, which are asked for");
+        if (session.reader().keys() > own) {
+            session.source().abandon(generation, "the source was empty");
+            throw new RetryLaterException("the source was empty, and has keys now, which are asked for");
         }
-        way.progress().sourceIsEmpty();
-        throw new Setback("the source holds no key, but the target does: nothing is removed, and this waits until"
-                + " the source has one. Did you swap source and target? To have the target emptied, start"
-                + " with --existing replace");
+        session.progress().sourceIsEmpty();
+        throw new RetryLaterException(
+                "the source holds no key, but the target does: nothing is removed, and this waits until"
+                        + " the source has one. Did you swap source and target? To have the target emptied, start"
+                        + " with --existing replace");
     }
 
     /**
@@ -101,29 +102,31 @@ final class FullCopy {
      *
      * @param taken the slots whose keys count; null if the source has no slots
      */
-    void run(ShardMemory memory, @Nullable BitSet taken) throws Setback, InterruptedException, IOException {
+    void run(ShardRecordWriter memory, @Nullable BitSet taken)
+            throws RetryLaterException, InterruptedException, IOException {
         ShardRecord record = memory.record();
-        way.progress().phase(record.phase());
+        session.progress().phase(record.phase());
         SnapshotFile snapshot = generation.snapshot();
         if (snapshot == null) {
             throw new IllegalStateException("The snapshot is gone before it was carried over");
         }
         SnapshotCopy copy = new SnapshotCopy(
-                snapshot, way.outlets(), context.targetFormat(), context.databases(), context.selection());
+                snapshot, session.primaries(), context.targetFormat(), context.databases(), context.selection());
         // An empty target will have no keys to remove.
-        Seen seen = new Seen(copy, snapshot, memory, taken, way.sweep().findsNothing() ? null : context.noKeys());
+        Seen seen = new Seen(copy, snapshot, memory, taken, session.sweep().findsNothing() ? null : context.noKeys());
         carry(copy, snapshot, record.copiedTo(), seen);
         copy.facts().leftOut().forEach(type -> context.leftOut().accept(ModuleData.leftOut(type)));
-        way.progress().snapshot(snapshot.length(), snapshot.length(), copy.keys());
+        session.progress().snapshot(snapshot.length(), snapshot.length(), copy.keys());
         KeyHashes present = seen.present;
         if (present != null) {
-            way.sweep().allBut(present);
+            session.sweep().allBut(present);
             while (present.nextPart()) {
                 new SnapshotKeys(snapshot).forEach(seen::present);
-                way.sweep().allBut(present);
+                session.sweep().allBut(present);
             }
         }
-        context.libraries().copied(way.lane(), seen.libraries, way.outlets().replies());
+        context.libraries()
+                .copied(session.lane(), seen.libraries, session.primaries().replies());
         // A replica's stream does not say which database is selected where it begins; its snapshot does.
         int database = (int) Math.max(0, copy.facts().number("repl-stream-db", 0));
         memory.writeSafely(record.copiedTo(0)
@@ -132,13 +135,13 @@ final class FullCopy {
     }
 
     private void carry(SnapshotCopy copy, SnapshotFile snapshot, long mark, Seen seen)
-            throws Setback, InterruptedException, IOException {
+            throws RetryLaterException, InterruptedException, IOException {
         try {
             copy.run(mark, seen);
-        } catch (TargetRefused e) {
-            throw new Obstacle(new SnapshotKeys(snapshot).nameAt(e.place()) + ": " + e.getMessage(), e);
-        } catch (Obstacle e) {
-            throw way.giveUp(generation, e);
+        } catch (TargetRefusedException e) {
+            throw new OperatorNeededException(new SnapshotKeys(snapshot).nameAt(e.place()) + ": " + e.getMessage(), e);
+        } catch (OperatorNeededException e) {
+            throw session.giveUp(generation, e);
         }
     }
 
@@ -146,7 +149,7 @@ final class FullCopy {
     private final class Seen implements SnapshotCopy.Watch {
         private final SnapshotCopy copy;
         private final SnapshotFile snapshot;
-        private final ShardMemory memory;
+        private final ShardRecordWriter memory;
         private final @Nullable BitSet taken;
         private final @Nullable KeyHashes present;
         private final Set<@Nullable String> libraries = new HashSet<>();
@@ -155,7 +158,7 @@ final class FullCopy {
         Seen(
                 SnapshotCopy copy,
                 SnapshotFile snapshot,
-                ShardMemory memory,
+                ShardRecordWriter memory,
                 @Nullable BitSet taken,
                 @Nullable KeyHashes present) {
             this.copy = copy;
@@ -181,9 +184,9 @@ final class FullCopy {
         }
 
         @Override
-        public void marked(long place) throws Setback, InterruptedException {
-            way.check(generation);
-            way.progress().snapshot(place, snapshot.length(), copy.keys());
+        public void marked(long place) throws RetryLaterException, InterruptedException {
+            session.check(generation);
+            session.progress().snapshot(place, snapshot.length(), copy.keys());
             if (context.now() - writtenAt > MARK_EVERY) {
                 memory.writeSafely(memory.record().copiedTo(place));
                 writtenAt = context.now();

@@ -3,11 +3,11 @@ package dev.lockstep.sync.internal.shard;
 import dev.lockstep.sync.internal.apply.Planner;
 import dev.lockstep.sync.internal.apply.StreamCopy;
 import dev.lockstep.sync.internal.custody.Custody;
-import dev.lockstep.sync.internal.custody.Gate;
+import dev.lockstep.sync.internal.custody.SlotGate;
 import dev.lockstep.sync.internal.custody.SlotTakeover;
 import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.sync.internal.spool.Generation;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.BitSet;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -19,29 +19,29 @@ final class LaneGate implements SlotTakeover.Keeping {
     @FunctionalInterface
     interface Check {
         /** @param generation from which it copies; null if it has not begun */
-        void check(@Nullable Generation generation) throws Setback;
+        void check(@Nullable Generation generation) throws RetryLaterException;
     }
 
     private final int lane;
     private final Custody custody;
     private final SlotTakeover takeover;
-    private final Gate gate;
+    private final SlotGate gate;
     private final Check check;
     private @Nullable Generation generation;
     private @Nullable StreamCopy copy;
     private @Nullable Planner planner;
     private @Nullable CatchUp pace;
-    private @Nullable ShardMemory memory;
+    private @Nullable ShardRecordWriter memory;
 
     LaneGate(int lane, Custody custody, SourceNodes nodes, LongSupplier clock, Check check) {
         this.lane = lane;
         this.custody = custody;
         this.check = check;
         this.takeover = new SlotTakeover(lane, custody, nodes, clock, this);
-        this.gate = new Gate(lane, custody, nodes, clock, takeover);
+        this.gate = new SlotGate(lane, custody, nodes, clock, takeover);
     }
 
-    Gate gate() {
+    SlotGate gate() {
         return gate;
     }
 
@@ -54,7 +54,7 @@ final class LaneGate implements SlotTakeover.Keeping {
         return custody.holder(slot) == lane;
     }
 
-    void remembers(ShardMemory by) {
+    void remembers(ShardRecordWriter by) {
         memory = by;
     }
 
@@ -69,7 +69,7 @@ final class LaneGate implements SlotTakeover.Keeping {
     }
 
     @Override
-    public void check() throws Setback {
+    public void check() throws RetryLaterException {
         check.check(generation);
         publish();
     }
@@ -92,7 +92,7 @@ final class LaneGate implements SlotTakeover.Keeping {
     }
 
     @Override
-    public void gained(BitSet slots, boolean late) throws Setback, InterruptedException {
+    public void gained(BitSet slots, boolean late) throws RetryLaterException, InterruptedException {
         if (memory != null) {
             memory.gained(slots, late);
             if (late && pace != null) {

@@ -2,14 +2,14 @@ package dev.lockstep.sync.internal.shard;
 
 import dev.lockstep.sync.internal.apply.SnapshotKeys;
 import dev.lockstep.sync.internal.key.KeyHashes;
-import dev.lockstep.sync.internal.outlet.Notes;
-import dev.lockstep.sync.internal.outlet.Notes.Note;
+import dev.lockstep.sync.internal.outlet.CopyNotes;
+import dev.lockstep.sync.internal.outlet.CopyNotes.Note;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.outlet.Sweep;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.SnapshotFile;
-import dev.lockstep.sync.internal.trouble.Obstacle;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.io.IOException;
 import java.util.Locale;
 import java.util.Objects;
@@ -23,29 +23,29 @@ final class LossGuard {
 
     private static final Set<ShardRecord.Phase> AFTER_LIVE = Set.of(ShardRecord.Phase.LIVE, ShardRecord.Phase.BEHIND);
 
-    private final ShardWay way;
-    private final Notes notes;
+    private final CopySession session;
+    private final CopyNotes notes;
 
-    LossGuard(ShardWay way) {
-        this.way = way;
-        this.notes = way.notes();
+    LossGuard(CopySession session) {
+        this.session = session;
+        this.notes = session.notes();
     }
 
     /** The copy is live: from now on it holds something to lose. */
-    void arm() throws Setback, InterruptedException {
+    void arm() throws RetryLaterException, InterruptedException {
         String process = "";
         try {
-            process = Objects.requireNonNullElse(way.reader().runId(), "");
-        } catch (Setback | Obstacle away) {
+            process = Objects.requireNonNullElse(session.reader().runId(), "");
+        } catch (RetryLaterException | OperatorNeededException away) {
             // The stream comes from a replica. Without the id, the next new history is counted in any case.
         }
         notes.write(Note.LIVE, process);
-        notes.write(Note.SOURCE, way.context().source());
+        notes.write(Note.SOURCE, session.context().source());
         String lost = notes.read(Note.LOST);
-        if (lost != null && lost.startsWith(way.lane() + " ")) {
+        if (lost != null && lost.startsWith(session.lane() + " ")) {
             notes.remove(Note.LOST); // a server with the old history has taken over
         }
-        way.context().noteLive(way.lane());
+        session.context().noteLive(session.lane());
     }
 
     /**
@@ -53,10 +53,10 @@ final class LossGuard {
      *
      * @param remembered null if the target has no record of the shard
      * @return whether the user has accepted a loss, however large
-     * @throws Obstacle if the source has lost its data
+     * @throws OperatorNeededException if the source has lost its data
      */
     boolean check(@Nullable ShardRecord remembered, Generation generation)
-            throws IOException, Setback, InterruptedException {
+            throws IOException, RetryLaterException, InterruptedException {
         SnapshotFile snapshot = generation.snapshot();
         String process = notes.read(Note.LIVE);
         String lost = notes.read(Note.LOST);
@@ -65,7 +65,7 @@ final class LossGuard {
         if (snapshot == null || (!wasLive && lost == null)) {
             return false;
         }
-        if (way.context().acceptsLoss(way.lane())) {
+        if (session.context().acceptsLoss(session.lane())) {
             notes.remove(Note.LOST);
             return true;
         }
@@ -78,11 +78,12 @@ final class LossGuard {
             if (2 * keys.lacking() <= keys.all()) {
                 return false;
             }
-            lost = way.lane() + " " + way.reader().primary();
+            lost = session.lane() + " " + session.reader().primary();
             notes.write(Note.LOST, lost);
         }
-        way.source().abandon(generation, "the source has lost its data"); // it may have them again at the next start
-        throw new Obstacle(String.format(
+        session.source()
+                .abandon(generation, "the source has lost its data"); // it may have them again at the next start
+        throw new OperatorNeededException(String.format(
                 Locale.ROOT,
                 "The source %s has lost its data: it came back with a new history. A copy would remove %,d of the %,d keys"
                         + " that the target holds of the shard, so nothing was changed. Move the application to the target. Or,"
@@ -94,26 +95,26 @@ final class LossGuard {
 
     /** Whether the source is as it was. A running server begins a new history too, after repl-backlog-ttl without a replica. */
     private boolean goesOn(@Nullable ShardRecord remembered, Generation generation, @Nullable String process)
-            throws Setback, InterruptedException {
+            throws RetryLaterException, InterruptedException {
         String history = generation.origin().history();
         return (remembered != null && remembered.history().equals(history))
-                || (process != null && process.equals(way.reader().runId()));
+                || (process != null && process.equals(session.reader().runId()));
     }
 
     private Sweep.Count count(Generation generation, SnapshotFile snapshot)
-            throws IOException, Setback, InterruptedException {
-        KeyHashes present = way.context().noKeys();
+            throws IOException, RetryLaterException, InterruptedException {
+        KeyHashes present = session.context().noKeys();
         Sweep.Count sum = new Sweep.Count(0, 0);
         do {
             try {
                 new SnapshotKeys(snapshot).forEach(present::add);
             } catch (IOException e) {
-                way.source().check(generation); // a lost source may have caused the generation to be discarded
+                session.source().check(generation); // a lost source may have caused the generation to be discarded
                 throw e;
-            } catch (Obstacle e) {
-                throw way.giveUp(generation, e);
+            } catch (OperatorNeededException e) {
+                throw session.giveUp(generation, e);
             }
-            Sweep.Count part = way.sweep().count(present);
+            Sweep.Count part = session.sweep().count(present);
             sum = new Sweep.Count(part.all(), sum.lacking() + part.lacking());
         } while (present.nextPart());
         return sum;

@@ -18,12 +18,12 @@ enum ResumeDecision {
     FOLLOW,
     ASK_FOR_STREAM,
     TAKE_THE_REST,
-    BEGIN_ANEW,
+    START_OVER,
     ASK_FOR_SNAPSHOT;
 
     /** Whether a new full copy begins. */
-    boolean beginsAnew() {
-        return this == BEGIN_ANEW || this == ASK_FOR_SNAPSHOT;
+    boolean startsOver() {
+        return this == START_OVER || this == ASK_FOR_SNAPSHOT;
     }
 
     /**
@@ -62,6 +62,6 @@ enum ResumeDecision {
                         && record.snapshot().equals(snapshot)
                         && !appliedSince
                 ? TAKE_THE_REST
-                : BEGIN_ANEW;
+                : START_OVER;
     }
 }

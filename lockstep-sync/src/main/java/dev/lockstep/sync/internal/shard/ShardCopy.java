@@ -1,20 +1,20 @@
 package dev.lockstep.sync.internal.shard;
 
-import dev.lockstep.sync.internal.apply.Doubts;
+import dev.lockstep.sync.internal.apply.KeysInDoubt;
 import dev.lockstep.sync.internal.custody.Custody;
 import dev.lockstep.sync.internal.custody.SlotTakeover;
 import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.outlet.CopyContext;
-import dev.lockstep.sync.internal.outlet.Outlets;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.sync.internal.source.SourceReader;
 import dev.lockstep.sync.internal.spool.Generation;
-import dev.lockstep.sync.internal.trouble.Divergence;
-import dev.lockstep.sync.internal.trouble.Obstacle;
-import dev.lockstep.sync.internal.trouble.Setback;
-import dev.lockstep.sync.internal.trouble.SourceMoved;
+import dev.lockstep.sync.internal.trouble.DivergenceException;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.trouble.SlotsMovedException;
 import java.io.IOException;
 import java.util.BitSet;
 import java.util.Map;
@@ -52,11 +52,11 @@ public final class ShardCopy implements Runnable {
     public record Sharding(Custody custody, Supplier<SourceNodes> nodes) {}
 
     private final int lane;
-    private final Inlet source;
+    private final ShardArrival source;
     private final CopyContext context;
     private final CopyProgress progress;
     private final SourceReader reader;
-    private final Doubts doubts;
+    private final KeysInDoubt doubts;
     private final @Nullable Sharding sharding;
     private volatile boolean stopped;
     /** The copy's thread while it may be interrupted at any point; guarded by this. */
@@ -91,7 +91,7 @@ public final class ShardCopy implements Runnable {
      */
     public ShardCopy(
             int lane,
-            Inlet source,
+            ShardArrival source,
             CopyContext context,
             CopyProgress progress,
             SourceReader reader,
@@ -99,7 +99,7 @@ public final class ShardCopy implements Runnable {
         this.lane = lane;
         this.source = source;
         this.context = context;
-        this.doubts = new Doubts(context.selection());
+        this.doubts = new KeysInDoubt(context.selection());
         this.progress = progress;
         this.reader = reader;
         this.sharding = sharding;
@@ -132,7 +132,7 @@ public final class ShardCopy implements Runnable {
                 long before = progress.applied();
                 try {
                     runOnce();
-                } catch (Setback e) {
+                } catch (RetryLaterException e) {
                     LOG.info("Source shard {}: {}; going on soon", lane, e.getMessage());
                     if (!stopped) { // the stop itself may have caused the failure
                         progress.setback(String.valueOf(e.getMessage()));
@@ -144,10 +144,10 @@ public final class ShardCopy implements Runnable {
             progress.ended(null);
         } catch (InterruptedException e) {
             progress.ended(null);
-        } catch (SourceMoved e) {
+        } catch (SlotsMovedException e) {
             moved(e);
         } catch (IOException e) {
-            progress.ended(new Obstacle(
+            progress.ended(new OperatorNeededException(
                     "The spool of source shard " + lane + " cannot be used: " + e.getMessage()
                             + ". Repair it, or remove its folder, and start again; the source is asked for"
                             + " what is missing",
@@ -155,16 +155,17 @@ public final class ShardCopy implements Runnable {
         } catch (RuntimeException e) {
             progress.ended(e);
         } catch (Error e) { // such as OutOfMemoryError: a waiting caller must learn of it
-            progress.ended(new Obstacle("Source shard " + lane + " cannot be copied any further: " + e, e));
+            progress.ended(
+                    new OperatorNeededException("Source shard " + lane + " cannot be copied any further: " + e, e));
             throw e;
         }
     }
 
     /** Records the lost order in the custody. The thread that watches the source then restarts all lanes. */
-    private void moved(SourceMoved why) {
+    private void moved(SlotsMovedException why) {
         String text = String.valueOf(why.getMessage());
         if (sharding == null) {
-            progress.ended(new Obstacle(text, why));
+            progress.ended(new OperatorNeededException(text, why));
             return;
         }
         progress.setback(text);
@@ -172,19 +173,22 @@ public final class ShardCopy implements Runnable {
     }
 
     /** Runs one session, from connecting to the target to the first failure. */
-    private void runOnce() throws Setback, InterruptedException, IOException {
-        try (Outlets outlets = context.connect();
+    private void runOnce() throws RetryLaterException, InterruptedException, IOException {
+        try (TargetNodes primaries = context.connect();
                 SourceNodes nodes = sharding == null ? null : sharding.nodes().get()) {
-            ShardWay way = ShardWay.open(lane, source, reader, context, outlets, this::bits, progress);
-            TargetStore store = way.store();
+            CopySession session = CopySession.open(lane, source, reader, context, primaries, this::bits, progress);
+            TargetStore store = session.store();
             ShardRecord record = store.record(lane);
             if (record != null && diverged.get() != null) {
                 giveUp(store, record);
                 record = store.record(lane);
             }
             try {
-                goOn(way, record, nodes == null || sharding == null ? null : gate(way, sharding.custody(), nodes));
-            } catch (Divergence e) {
+                goOn(
+                        session,
+                        record,
+                        nodes == null || sharding == null ? null : gate(session, sharding.custody(), nodes));
+            } catch (DivergenceException e) {
                 diverged.compareAndSet(null, e.getMessage());
                 progress.phase(ShardRecord.Phase.DIVERGED);
                 ShardRecord now = store.record(lane);
@@ -193,7 +197,7 @@ public final class ShardCopy implements Runnable {
                 } else {
                     diverged.set(null); // the target has no record to invalidate
                 }
-                throw new Setback("the copy differs: " + e.getMessage());
+                throw new RetryLaterException("the copy differs: " + e.getMessage());
             }
         } finally {
             endsOrderly();
@@ -203,39 +207,39 @@ public final class ShardCopy implements Runnable {
         }
     }
 
-    private LaneGate gate(ShardWay way, Custody custody, SourceNodes nodes) {
+    private LaneGate gate(CopySession session, Custody custody, SourceNodes nodes) {
         return new LaneGate(lane, custody, nodes, context::now, generation -> {
             if (stopped) {
-                throw new Setback("it is being stopped");
+                throw new RetryLaterException("it is being stopped");
             }
-            way.check(generation);
+            session.check(generation);
         });
     }
 
     /** Marks the record as diverged, which forces a new full copy. */
-    private void giveUp(TargetStore store, ShardRecord record) throws Setback, InterruptedException {
+    private void giveUp(TargetStore store, ShardRecord record) throws RetryLaterException, InterruptedException {
         String why = String.valueOf(diverged.get());
         store.write(record.in(ShardRecord.Phase.DIVERGED));
         diverged.set(null);
         if (++divergences > MOST_DIVERGENCES) {
-            throw new Obstacle("Source shard " + lane + " was copied from scratch " + MOST_DIVERGENCES
+            throw new OperatorNeededException("Source shard " + lane + " was copied from scratch " + MOST_DIVERGENCES
                     + " times, and differs again: " + why + ". Does somebody else write to the target?");
         }
         LOG.warn("Source shard {} is copied anew: {}", lane, why);
     }
 
     /** @param atGate null if the source has no slots */
-    private void goOn(ShardWay way, @Nullable ShardRecord latest, @Nullable LaneGate atGate)
-            throws Setback, InterruptedException, IOException {
-        TargetStore store = way.store();
+    private void goOn(CopySession session, @Nullable ShardRecord latest, @Nullable LaneGate atGate)
+            throws RetryLaterException, InterruptedException, IOException {
+        TargetStore store = session.store();
         ShardRecord remembered = latest;
         if (latest == null || latest.phase() == ShardRecord.Phase.DIVERGED) {
-            way.evictions().awaitEnd(); // before the source makes a snapshot
+            session.evictions().awaitEnd(); // before the source makes a snapshot
         } else {
-            way.evictions().check();
+            session.evictions().check();
             remembered = store.watch(latest).check();
         }
-        ShardMemory memory = new ShardMemory(way, remembered);
+        ShardRecordWriter memory = new ShardRecordWriter(session, remembered);
         if (atGate != null) {
             atGate.remembers(memory);
         }
@@ -245,12 +249,12 @@ public final class ShardCopy implements Runnable {
         }
         mayBeCutShort();
         Map<Integer, Long> applied = remembered == null ? Map.of() : store.checkpoints(remembered);
-        Inlet.Resumed resumed = source.resume(
+        ShardArrival.Resumed resumed = source.resume(
                 remembered,
                 applied.values().stream().mapToLong(Long::longValue).max().orElse(-1));
         Generation generation = resumed.generation();
-        FullCopy full = new FullCopy(way, generation);
-        if (resumed.how().beginsAnew()) {
+        FullCopy full = new FullCopy(session, generation);
+        if (resumed.how().startsOver()) {
             if (owning != null) {
                 owning.checkRest();
             }
@@ -269,7 +273,7 @@ public final class ShardCopy implements Runnable {
                                 : owning != null ? bits() : atGate.takeover().join());
             }
             endsOrderly();
-            new StreamFollower(way, memory, generation, atGate, following).run(doubts);
+            new StreamFollower(session, memory, generation, atGate, following).run(doubts);
         } catch (IOException e) {
             source.check(generation); // a lost source may have caused the generation to be discarded
             throw e;

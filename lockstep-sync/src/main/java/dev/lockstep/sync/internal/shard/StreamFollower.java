@@ -3,9 +3,9 @@ package dev.lockstep.sync.internal.shard;
 import dev.lockstep.sync.internal.apply.ApplyQueue;
 import dev.lockstep.sync.internal.apply.CrossSlots;
 import dev.lockstep.sync.internal.apply.DoubtStore;
-import dev.lockstep.sync.internal.apply.Doubts;
 import dev.lockstep.sync.internal.apply.ForeignCommands;
-import dev.lockstep.sync.internal.apply.Mending;
+import dev.lockstep.sync.internal.apply.KeyRepair;
+import dev.lockstep.sync.internal.apply.KeysInDoubt;
 import dev.lockstep.sync.internal.apply.Planner;
 import dev.lockstep.sync.internal.apply.StreamCopy;
 import dev.lockstep.sync.internal.apply.TransactionSender;
@@ -14,7 +14,7 @@ import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.DurableFrontier;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.spool.Generation;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.io.IOException;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
@@ -40,17 +40,22 @@ final class StreamFollower {
         void equal();
     }
 
-    private final ShardWay way;
+    private final CopySession session;
     private final CopyContext context;
-    private final ShardMemory memory;
+    private final ShardRecordWriter memory;
     private final Generation generation;
     private final @Nullable LaneGate gate;
     private final Owner owner;
 
     /** @param gate null if the source has no slots */
-    StreamFollower(ShardWay way, ShardMemory memory, Generation generation, @Nullable LaneGate gate, Owner owner) {
-        this.way = way;
-        this.context = way.context();
+    StreamFollower(
+            CopySession session,
+            ShardRecordWriter memory,
+            Generation generation,
+            @Nullable LaneGate gate,
+            Owner owner) {
+        this.session = session;
+        this.context = session.context();
         this.memory = memory;
         this.generation = generation;
         this.gate = gate;
@@ -58,74 +63,75 @@ final class StreamFollower {
     }
 
     /** @param doubts those of earlier sessions */
-    void run(Doubts doubts) throws Setback, InterruptedException, IOException {
+    void run(KeysInDoubt doubts) throws RetryLaterException, InterruptedException, IOException {
         ShardRecord record = memory.record();
         generation.releaseSnapshot();
         ApplyQueue queue = new ApplyQueue(record.offset(), COMMANDS_TOGETHER);
-        way.store().checkpoints(record).forEach(queue::holds);
-        DoubtStore keptDoubts = way.doubtStore();
+        session.store().checkpoints(record).forEach(queue::holds);
+        DoubtStore keptDoubts = session.doubtStore();
         doubts.at(record.offset());
         doubts.begin(keptDoubts.read(), record.phase() != ShardRecord.Phase.CATCH_UP);
-        Mending mending = new Mending(doubts, keptDoubts, way.reader(), mendedShard(), way.outlets(), context);
+        KeyRepair repair =
+                new KeyRepair(doubts, keptDoubts, session.reader(), repairedShard(), session.primaries(), context);
         Planner planner = new Planner(
                 context.shape(),
                 context.targetFormat(),
                 context.selection(),
                 context.wallClock(),
                 generation.arrivals());
-        CatchUp pace = new CatchUp(memory, planner, doubts, way, generation);
+        CatchUp pace = new CatchUp(memory, planner, doubts, session, generation);
         StreamCopy copy = new StreamCopy(
                 new CommandStream(generation.stream(), record.offset(), record.database(), CommandStream.MAX_BULK),
                 record,
                 planner,
-                new CrossSlots(way.outlets(), way.slots(), context.selection(), context.libraries()),
-                new TransactionSender(queue, way.outlets(), record, doubts, keptDoubts, owner::diverged),
+                new CrossSlots(session.primaries(), session.slots(), context.selection(), context.libraries()),
+                new TransactionSender(queue, session.primaries(), record, doubts, keptDoubts, owner::diverged),
                 doubts,
                 pace,
                 gate == null ? null : gate.gate(),
-                new ForeignCommands(way.reader(), context.leftOut()));
+                new ForeignCommands(session.reader(), context.leftOut()));
         if (gate != null) {
             gate.streams(copy, planner, pace);
         }
-        follow(copy, pace, doubts, mending);
+        follow(copy, pace, doubts, repair);
         copy.drain();
     }
 
-    private void follow(StreamCopy copy, CatchUp pace, Doubts doubts, Mending mending)
-            throws Setback, InterruptedException, IOException {
+    private void follow(StreamCopy copy, CatchUp pace, KeysInDoubt doubts, KeyRepair repair)
+            throws RetryLaterException, InterruptedException, IOException {
         DurableFrontier durable =
-                new DurableFrontier(way.replicated(), memory.record().offset(), context.now());
+                new DurableFrontier(session.replicated(), memory.record().offset(), context.now());
         boolean settled = gate == null;
         boolean guarded = false;
         Promptness promptness = new Promptness(generation.end(), context::now);
-        Promptness mended = new Promptness(generation.end(), context::now, LATE_KEYS);
+        Promptness repaired = new Promptness(generation.end(), context::now, LATE_KEYS);
         while (!owner.isStopped()) {
             if (pace.isLive() && !guarded) {
-                new LossGuard(way).arm(); // before the progress shows the caller that the copy is live
+                new LossGuard(session).arm(); // before the progress shows the caller that the copy is live
                 guarded = true;
             }
-            way.progress().phase(memory.phase());
+            session.progress().phase(memory.phase());
             copy.turn(pace.isPatient());
-            way.check(generation);
+            session.check(generation);
             if (gate != null) {
                 gate.publish();
                 settled = gate.takeover().isDue(SETTLE_EVERY) ? gate.takeover().settle() : settled;
             }
             doubts.at(copy.frontier());
-            long lag = way.progress().stream(doubts.heldUpTo(), copy.frontier(), generation.end(), copy.units());
-            boolean streams = way.source().isStreaming();
+            long lag = session.progress().stream(doubts.heldUpTo(), copy.frontier(), generation.end(), copy.units());
+            boolean streams = session.source().isStreaming();
             pace.turn(
                     copy,
                     promptness.isPrompt(copy.frontier(), generation.end()) && settled && streams,
                     lag > MOST_LAG_MILLIS || !streams);
-            if (pace.mayMend()) {
-                mending.turn(copy, generation);
+            if (pace.mayRepair()) {
+                repair.turn(copy, generation);
             } else {
-                mending.rest(copy);
+                repair.rest(copy);
             }
             // While unknown commands keep arriving, some key is always in doubt.
-            if (mending.isDone() || (pace.mayMend() && mended.isPrompt(doubts.heldUpTo(), copy.frontier()))) {
-                pace.mended();
+            if (repair.isDone() || (pace.mayRepair() && repaired.isPrompt(doubts.heldUpTo(), copy.frontier()))) {
+                pace.repaired();
                 if (pace.isLive()) {
                     owner.equal();
                 }
@@ -141,21 +147,21 @@ final class StreamFollower {
         }
     }
 
-    private Mending.Shard mendedShard() {
-        return new Mending.Shard() {
+    private KeyRepair.Shard repairedShard() {
+        return new KeyRepair.Shard() {
             @Override
             public boolean has(int slot) {
                 return gate == null || gate.has(slot);
             }
 
             @Override
-            public boolean takes(int slot) throws Setback, InterruptedException {
+            public boolean takes(int slot) throws RetryLaterException, InterruptedException {
                 return gate != null && gate.takeover().takes(slot);
             }
 
             @Override
-            public void mended() throws Setback, InterruptedException {
-                memory.write(memory.record().mended());
+            public void repaired() throws RetryLaterException, InterruptedException {
+                memory.write(memory.record().repaired());
             }
         };
     }

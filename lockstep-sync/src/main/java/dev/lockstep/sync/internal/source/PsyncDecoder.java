@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.source;
 
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.io.IOException;
@@ -66,7 +66,7 @@ final class PsyncDecoder {
     /**
      * Takes all of these bytes.
      *
-     * @throws Obstacle if this is not how a server answers
+     * @throws OperatorNeededException if this is not how a server answers
      * @throws IOException what the intake throws
      */
     void feed(ByteBuf bytes) throws IOException {
@@ -237,8 +237,8 @@ final class PsyncDecoder {
         return start.replaceAll("[^ -~…]", "?");
     }
 
-    private static Obstacle unexpected(String seen) {
-        return new Obstacle("Expected the answer of a Redis or Valkey server to PSYNC, got " + seen
+    private static OperatorNeededException unexpected(String seen) {
+        return new OperatorNeededException("Expected the answer of a Redis or Valkey server to PSYNC, got " + seen
                 + ". Does a proxy stand between it and this process? Connect to the node itself.");
     }
 }

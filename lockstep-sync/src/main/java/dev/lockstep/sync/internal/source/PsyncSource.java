@@ -1,8 +1,8 @@
 package dev.lockstep.sync.internal.source;
 
-import dev.lockstep.sync.internal.server.LinkOpener;
+import dev.lockstep.sync.internal.server.ServerLinkOpener;
 import dev.lockstep.sync.internal.spool.Spool;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
 import io.netty.channel.EventLoop;
 import io.netty.util.concurrent.Future;
@@ -34,7 +34,7 @@ public final class PsyncSource implements AutoCloseable {
         }
     }
 
-    private final LinkOpener opener;
+    private final ServerLinkOpener opener;
     private final EventLoop loop;
     private final Nodes nodes;
     private final Spool spool;
@@ -96,7 +96,7 @@ public final class PsyncSource implements AutoCloseable {
 
     /** @param nodes asked before each attempt */
     public PsyncSource(
-            LinkOpener opener,
+            ServerLinkOpener opener,
             EventLoop loop,
             Nodes nodes,
             Spool spool,
@@ -173,7 +173,7 @@ public final class PsyncSource implements AutoCloseable {
         try {
             node = nodes.get();
         } catch (RuntimeException e) {
-            unknown(Setback.causes(e));
+            unknown(RetryLaterException.causes(e));
             return;
         }
         if (node == null) {
@@ -184,7 +184,7 @@ public final class PsyncSource implements AutoCloseable {
         connection = next;
         opener.open(loop, node, settings.name(), next).whenComplete((link, failure) -> {
             if (failure != null) {
-                next.refused(Setback.causes(failure), false);
+                next.refused(RetryLaterException.causes(failure), false);
             } else {
                 next.opened(link);
             }

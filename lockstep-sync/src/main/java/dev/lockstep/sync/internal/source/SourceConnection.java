@@ -1,14 +1,14 @@
 package dev.lockstep.sync.internal.source;
 
-import dev.lockstep.sync.internal.command.Words;
-import dev.lockstep.sync.internal.server.Link;
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerLink;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.SnapshotFile;
 import dev.lockstep.sync.internal.spool.Spool;
 import dev.lockstep.sync.internal.spool.SpoolFullException;
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
@@ -21,7 +21,7 @@ import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /** One replication connection to one node. It ignores all events after its end. */
-final class SourceConnection implements Link.Fate, PsyncDecoder.Intake {
+final class SourceConnection implements ServerLink.Listener, PsyncDecoder.Intake {
 
     /* The server takes sync for a replica. It counts acknowledging replicas for WAIT, and FAILOVER promotes one that
      * has acknowledged everything. Neither may apply to sync, whose data cannot be read or promoted. (A primary that
@@ -77,7 +77,7 @@ final class SourceConnection implements Link.Fate, PsyncDecoder.Intake {
     private final Owner owner;
     private final Heartbeat heartbeat;
     private final PsyncDecoder decoder = new PsyncDecoder(this);
-    private @Nullable Link link;
+    private @Nullable ServerLink link;
     private @Nullable Generation generation;
     private boolean copying;
     private boolean streaming;
@@ -104,37 +104,37 @@ final class SourceConnection implements Link.Fate, PsyncDecoder.Intake {
         return !owner.has(this);
     }
 
-    void opened(Link made) {
+    void opened(ServerLink made) {
         link = made;
         if (isOver()) {
             made.close();
             return;
         }
         tick();
-        ask(Words.of("PING"), () -> {
+        ask(CommandWords.of("PING"), () -> {
             if (settings.hideFromSentinel()) {
-                ask(Words.of("REPLCONF", "listening-port", NO_PORT), this::capabilities);
+                ask(CommandWords.of("REPLCONF", "listening-port", NO_PORT), this::capabilities);
             } else {
                 capabilities();
             }
         });
     }
 
-    /** See {@link Greeting} for why it depends on the server. */
+    /** See {@link ReplicaHandshake} for why it depends on the server. */
     private void capabilities() {
-        link().ask(Words.of("INFO"), reply -> {
+        link().ask(CommandWords.of("INFO"), reply -> {
             InfoText info = Replies.info(reply);
             saveFailed = "err".equals(info.field("rdb_last_bgsave_status"));
-            greet(Greeting.of(info));
+            greet(ReplicaHandshake.of(info));
         });
     }
 
-    private void greet(List<Words> words) {
+    private void greet(List<CommandWords> words) {
         if (isOver()) {
             return;
         }
         if (words.isEmpty()) {
-            link().ask(Words.of("INFO", "replication"), reply -> {
+            link().ask(CommandWords.of("INFO", "replication"), reply -> {
                 server = Replies.replication(reply);
                 psync();
             });
@@ -143,7 +143,7 @@ final class SourceConnection implements Link.Fate, PsyncDecoder.Intake {
         }
     }
 
-    private void ask(Words command, Runnable then) {
+    private void ask(CommandWords command, Runnable then) {
         link().ask(command, reply -> {
             heartbeat.heard();
             if (reply instanceof Reply.Failure failure) {
@@ -154,8 +154,8 @@ final class SourceConnection implements Link.Fate, PsyncDecoder.Intake {
         });
     }
 
-    private Link link() {
-        Link made = link;
+    private ServerLink link() {
+        ServerLink made = link;
         if (made == null) {
             throw new IllegalStateException("Not connected");
         }
@@ -167,11 +167,11 @@ final class SourceConnection implements Link.Fate, PsyncDecoder.Intake {
             return;
         }
         Generation current = spool.current();
-        Words command = Words.of("PSYNC", "?", "-1");
+        CommandWords command = CommandWords.of("PSYNC", "?", "-1");
         if (current != null && current.canContinue()) {
             generation = current;
             if (server == null || current.isContinuedBy(server)) {
-                command = Words.of("PSYNC", current.history(), Long.toString(current.end() + 1));
+                command = CommandWords.of("PSYNC", current.history(), Long.toString(current.end() + 1));
             }
         }
         link().stream(command, this::received);
@@ -211,7 +211,7 @@ final class SourceConnection implements Link.Fate, PsyncDecoder.Intake {
     private Generation generation() {
         Generation present = generation;
         if (present == null) {
-            throw new Obstacle(node + " answered +CONTINUE where nothing was to be continued");
+            throw new OperatorNeededException(node + " answered +CONTINUE where nothing was to be continued");
         }
         return present;
     }
@@ -286,7 +286,7 @@ final class SourceConnection implements Link.Fate, PsyncDecoder.Intake {
         boolean ofReplica = server != null && server.role() == Role.REPLICA;
         String held = ofReplica ? Long.toString(present.end()) : "0";
         ByteBuf request = link().buffer(64);
-        Words.of("REPLCONF", "ACK", held).writeTo(request);
+        CommandWords.of("REPLCONF", "ACK", held).writeTo(request);
         link().send(request, 0, reply -> {});
     }
 

@@ -1,11 +1,11 @@
 package dev.lockstep.sync.internal.source;
 
-import dev.lockstep.sync.internal.command.Words;
-import dev.lockstep.sync.internal.server.Probe;
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.trouble.Obstacle;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.server.ServerProbe;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
@@ -38,18 +38,18 @@ public final class SourcePause implements AutoCloseable {
     private static final long PAUSE_MILLIS = 10_000;
     private static final long RENEW_MILLIS = 2_000;
     private static final Duration PATIENCE = Duration.ofSeconds(3);
-    private static final Words UNPAUSE = Words.of("CLIENT", "UNPAUSE");
-    private static final Words STAND = Words.of("INFO", "replication");
+    private static final CommandWords UNPAUSE = CommandWords.of("CLIENT", "UNPAUSE");
+    private static final CommandWords STAND = CommandWords.of("INFO", "replication");
 
     /** The position of the named shard's primary while its writes are paused. */
-    public record Stand(String shard, NodeAddress node, String history, long offset) {}
+    public record PausedAt(String shard, NodeAddress node, String history, long offset) {}
 
     private static final class Paused {
         final Shard shard;
-        final Probe probe;
+        final ServerProbe probe;
         long since;
 
-        Paused(Shard shard, Probe probe) {
+        Paused(Shard shard, ServerProbe probe) {
             this.shard = shard;
             this.probe = probe;
         }
@@ -60,7 +60,7 @@ public final class SourcePause implements AutoCloseable {
     private final EventLoopGroup loops;
     private final LongSupplier clock;
     private final List<Paused> nodes = new ArrayList<>();
-    private final List<Stand> stands = new ArrayList<>();
+    private final List<PausedAt> stands = new ArrayList<>();
     private final Thread thread = new Thread(this::renew, "lockstep-pause");
     private long begun;
     private volatile long longest = PAUSE_MILLIS;
@@ -79,17 +79,17 @@ public final class SourcePause implements AutoCloseable {
     /**
      * Pauses all primaries.
      *
-     * @throws Obstacle if one of them still accepts writes; {@link #close} unpauses the others
+     * @throws OperatorNeededException if one of them still accepts writes; {@link #close} unpauses the others
      */
-    public List<Stand> begin() throws InterruptedException {
+    public List<PausedAt> begin() throws InterruptedException {
         try {
-            SentinelPatience.check(deployment, loops);
+            SentinelTimeoutCheck.check(deployment, loops);
             for (Shard shard : owners()) {
                 if (shard.primary() == null) {
-                    throw new Setback("shard " + shard.name() + " has no primary");
+                    throw new RetryLaterException("shard " + shard.name() + " has no primary");
                 }
-                Probe probe =
-                        Probe.open(deployment, PATIENCE, loops, shard.primary().address());
+                ServerProbe probe = ServerProbe.open(
+                        deployment, PATIENCE, loops, shard.primary().address());
                 nodes.add(new Paused(shard, probe));
             }
             synchronized (this) {
@@ -98,8 +98,8 @@ public final class SourcePause implements AutoCloseable {
                 thread.start();
                 stands.addAll(stands());
             }
-        } catch (Setback e) {
-            throw new Obstacle(
+        } catch (RetryLaterException e) {
+            throw new OperatorNeededException(
                     "The writes of the source could not be paused: " + e.getMessage()
                             + ". It takes them again; try again",
                     e);
@@ -114,42 +114,42 @@ public final class SourcePause implements AutoCloseable {
     }
 
     /** Pauses the primaries, or renews the pause. A shorter time does not end a longer one. */
-    private void pauseAll(long millis) throws Setback, InterruptedException {
+    private void pauseAll(long millis) throws RetryLaterException, InterruptedException {
         longest = Math.max(longest, millis);
         long now = clock.getAsLong();
-        Words command = Words.of("CLIENT", "PAUSE", Long.toString(millis), "WRITE");
+        CommandWords command = CommandWords.of("CLIENT", "PAUSE", Long.toString(millis), "WRITE");
         List<CompletableFuture<Reply>> asked = sendAll(command);
         for (int i = 0; i < nodes.size(); i++) {
             Paused paused = nodes.get(i);
             Reply reply = paused.probe.replies().awaitOrError(asked.get(i), command);
             if (!(reply instanceof Reply.Status)) {
                 String why = reply instanceof Reply.Failure failure ? failure.text() : String.valueOf(reply);
-                throw new Obstacle(
+                throw new OperatorNeededException(
                         paused.probe.node() + " of the source answered CLIENT PAUSE with: " + why
                                 + ". Grant its user +client|pause and +client|unpause; a server before 6.2 cannot pause writes only");
             }
             if (paused.since != 0 && clock.getAsLong() - paused.since >= PAUSE_MILLIS * 1_000_000) {
-                throw new Setback(paused.probe.node() + " did not get the renewal of its pause in time");
+                throw new RetryLaterException(paused.probe.node() + " did not get the renewal of its pause in time");
             }
             paused.since = now;
         }
     }
 
-    private List<Stand> stands() throws Setback, InterruptedException {
+    private List<PausedAt> stands() throws RetryLaterException, InterruptedException {
         List<CompletableFuture<Reply>> asked = sendAll(STAND);
-        List<Stand> told = new ArrayList<>();
+        List<PausedAt> told = new ArrayList<>();
         for (int i = 0; i < nodes.size(); i++) {
             Paused paused = nodes.get(i);
             Position position = Replies.ofPrimary(paused.probe.replies().awaitOrError(asked.get(i), STAND));
             if (position == null) {
-                throw new Setback(paused.probe.node() + " is no longer a primary");
+                throw new RetryLaterException(paused.probe.node() + " is no longer a primary");
             }
-            told.add(new Stand(paused.shard.name(), paused.probe.node(), position.history(), position.offset()));
+            told.add(new PausedAt(paused.shard.name(), paused.probe.node(), position.history(), position.offset()));
         }
         return told;
     }
 
-    private List<CompletableFuture<Reply>> sendAll(Words command) {
+    private List<CompletableFuture<Reply>> sendAll(CommandWords command) {
         return nodes.stream()
                 .map(paused -> paused.probe.replies().send(command))
                 .toList();
@@ -161,24 +161,24 @@ public final class SourcePause implements AutoCloseable {
                 Thread.sleep(RENEW_MILLIS);
                 goOn(PAUSE_MILLIS);
             }
-        } catch (Setback | RuntimeException e) {
+        } catch (RetryLaterException | RuntimeException e) {
             broken = String.valueOf(e.getMessage());
         } catch (InterruptedException e) {
             // the pause is closed or held
         }
     }
 
-    private synchronized List<Stand> goOn(long millis) throws Setback, InterruptedException {
+    private synchronized List<PausedAt> goOn(long millis) throws RetryLaterException, InterruptedException {
         pauseAll(millis);
-        List<Stand> told = stands();
+        List<PausedAt> told = stands();
         for (int i = 0; i < nodes.size(); i++) {
             if (!told.get(i).history().equals(stands.get(i).history())) {
-                throw new Setback(told.get(i).node() + " has begun another history");
+                throw new RetryLaterException(told.get(i).node() + " has begun another history");
             }
         }
         List<Shard> owners = owners();
         if (owners.size() != nodes.size()) {
-            throw new Setback("the source has other shards now");
+            throw new RetryLaterException("the source has other shards now");
         }
         for (Paused paused : nodes) {
             boolean same = owners.stream()
@@ -186,13 +186,13 @@ public final class SourcePause implements AutoCloseable {
                             && shard.primary() != null
                             && shard.primary().address().equals(paused.probe.node()));
             if (!same) {
-                throw new Setback(paused.probe.node() + " is not the primary of its slots any more");
+                throw new RetryLaterException(paused.probe.node() + " is not the primary of its slots any more");
             }
         }
         return told;
     }
 
-    /** @throws Obstacle if the source may have accepted a write since the pause began */
+    /** @throws OperatorNeededException if the source may have accepted a write since the pause began */
     public void check() {
         String why = broken;
         if (why != null) {
@@ -200,8 +200,8 @@ public final class SourcePause implements AutoCloseable {
         }
     }
 
-    private static Obstacle calledOff(String why) {
-        return new Obstacle("The source may have taken writes again: " + why
+    private static OperatorNeededException calledOff(String why) {
+        return new OperatorNeededException("The source may have taken writes again: " + why
                 + ". The cut-over is called off, and the copy is unchanged; start it again");
     }
 
@@ -210,15 +210,15 @@ public final class SourcePause implements AutoCloseable {
      *
      * @return their positions, which advance even in a pause, by the pings to their replicas
      */
-    public List<Stand> checkNow() throws InterruptedException {
+    public List<PausedAt> checkNow() throws InterruptedException {
         return renewed(PAUSE_MILLIS);
     }
 
-    private List<Stand> renewed(long millis) throws InterruptedException {
+    private List<PausedAt> renewed(long millis) throws InterruptedException {
         check();
         try {
             return goOn(millis);
-        } catch (Setback e) {
+        } catch (RetryLaterException e) {
             broken = e.getMessage();
             throw calledOff(String.valueOf(e.getMessage()));
         }
@@ -269,12 +269,12 @@ public final class SourcePause implements AutoCloseable {
         boolean interrupted = false;
         List<CompletableFuture<Reply>> asked = sendAll(UNPAUSE);
         for (int i = 0; i < nodes.size(); i++) {
-            Probe probe = nodes.get(i).probe;
+            ServerProbe probe = nodes.get(i).probe;
             try {
                 try {
                     probe.replies().awaitOrError(asked.get(i), UNPAUSE);
-                } catch (Setback e) {
-                    unpauseAnew(probe.node());
+                } catch (RetryLaterException e) {
+                    unpauseByNewLink(probe.node());
                 }
             } catch (InterruptedException e) {
                 interrupted = true;
@@ -283,10 +283,10 @@ public final class SourcePause implements AutoCloseable {
         return interrupted;
     }
 
-    private void unpauseAnew(NodeAddress node) throws InterruptedException {
-        try (Probe probe = Probe.open(deployment, PATIENCE, loops, node)) {
+    private void unpauseByNewLink(NodeAddress node) throws InterruptedException {
+        try (ServerProbe probe = ServerProbe.open(deployment, PATIENCE, loops, node)) {
             probe.ask(UNPAUSE);
-        } catch (Setback e) {
+        } catch (RetryLaterException e) {
             LOG.info("{} takes writes again by itself, in {} s at the most", node, longest / 1_000);
         }
     }

@@ -2,15 +2,15 @@ package dev.lockstep.sync.internal.source;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
-import dev.lockstep.sync.internal.command.Words;
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.server.ExpiryTimes;
 import dev.lockstep.sync.internal.server.Keyspace;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.trouble.Divergence;
-import dev.lockstep.sync.internal.trouble.Obstacle;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.DivergenceException;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.internal.InfoText;
 import java.nio.ByteBuffer;
@@ -48,10 +48,10 @@ public final class SourceReader implements AutoCloseable {
     /**
      * Reads as many of these keys as fit into memory together, and at least the first.
      *
-     * @throws Setback if it may succeed later
-     * @throws Divergence if it cannot: a value is too large, or the source does not allow it
+     * @throws RetryLaterException if it may succeed later
+     * @throws DivergenceException if it cannot: a value is too large, or the source does not allow it
      */
-    public List<Value> read(List<DatabaseKey> keys) throws Setback, InterruptedException {
+    public List<Value> read(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
         Replies node = nodes.of(shard);
         boolean done = false;
         try {
@@ -63,30 +63,30 @@ public final class SourceReader implements AutoCloseable {
             for (DatabaseKey key : some) {
                 if (key.database() != database) {
                     database = key.database();
-                    queued.add(node.send(Words.of("SELECT", Integer.toString(database))));
+                    queued.add(node.send(CommandWords.of("SELECT", Integer.toString(database))));
                 }
-                queued.add(node.send(Words.of("MULTI")));
+                queued.add(node.send(CommandWords.of("MULTI")));
                 queued.add(node.send(command("DUMP", key)));
                 queued.add(node.send(node.expiries().about(key.bytes())));
-                queued.add(node.send(Words.of("INFO", "replication")));
+                queued.add(node.send(CommandWords.of("INFO", "replication")));
                 if (node.expiries() == ExpiryTimes.LEFT) {
-                    queued.add(node.send(Words.of("TIME")));
+                    queued.add(node.send(CommandWords.of("TIME")));
                 }
-                asked.add(node.send(Words.of("EXEC")));
+                asked.add(node.send(CommandWords.of("EXEC")));
             }
             if (database != 0) {
-                queued.add(node.send(Words.of("SELECT", "0")));
+                queued.add(node.send(CommandWords.of("SELECT", "0")));
             }
             for (CompletableFuture<Reply> each : queued) {
-                node.await(each, Words.of("DUMP"));
+                node.await(each, CommandWords.of("DUMP"));
             }
             for (int i = 0; i < asked.size(); i++) {
-                values.add(value(some.get(i), node.await(asked.get(i), Words.of("DUMP")), node.expiries()));
+                values.add(value(some.get(i), node.await(asked.get(i), CommandWords.of("DUMP")), node.expiries()));
             }
             done = true;
             return values;
-        } catch (Obstacle e) {
-            throw new Divergence("the source does not let keys be read one by one: " + e.getMessage());
+        } catch (OperatorNeededException e) {
+            throw new DivergenceException("the source does not let keys be read one by one: " + e.getMessage());
         } finally {
             if (!done) {
                 close();
@@ -95,7 +95,7 @@ public final class SourceReader implements AutoCloseable {
     }
 
     /** Whether a hash has none of these fields now, or is not there at all; false if the user may not ask. */
-    public boolean lacks(DatabaseKey key, Set<ByteBuffer> fields) throws Setback, InterruptedException {
+    public boolean lacks(DatabaseKey key, Set<ByteBuffer> fields) throws RetryLaterException, InterruptedException {
         Replies node = nodes.of(shard);
         List<byte[]> words = new ArrayList<>(List.of(ascii("HMGET"), key.bytes()));
         for (ByteBuffer field : fields) {
@@ -103,42 +103,42 @@ public final class SourceReader implements AutoCloseable {
             field.duplicate().get(name);
             words.add(name);
         }
-        CompletableFuture<Reply> selected = node.send(Words.of("SELECT", Integer.toString(key.database())));
-        CompletableFuture<Reply> values = node.send(Words.of(words.toArray(byte[][]::new)));
+        CompletableFuture<Reply> selected = node.send(CommandWords.of("SELECT", Integer.toString(key.database())));
+        CompletableFuture<Reply> values = node.send(CommandWords.of(words.toArray(byte[][]::new)));
         if (key.database() != 0) {
-            node.send(Words.of("SELECT", "0"));
+            node.send(CommandWords.of("SELECT", "0"));
         }
-        return node.awaitOrError(selected, Words.of("SELECT")) instanceof Reply.Status
-                && node.awaitOrError(values, Words.of("HMGET")) instanceof Reply.Many many
+        return node.awaitOrError(selected, CommandWords.of("SELECT")) instanceof Reply.Status
+                && node.awaitOrError(values, CommandWords.of("HMGET")) instanceof Reply.Many many
                 && many.elements().stream().allMatch(value -> value instanceof Reply.Nil);
     }
 
-    private static Words command(String name, DatabaseKey key) {
-        return Words.of(ascii(name), key.bytes());
+    private static CommandWords command(String name, DatabaseKey key) {
+        return CommandWords.of(ascii(name), key.bytes());
     }
 
     /** The keys that fit into memory together. */
     private static List<DatabaseKey> fitting(Replies node, List<DatabaseKey> keys)
-            throws Setback, InterruptedException {
+            throws RetryLaterException, InterruptedException {
         List<CompletableFuture<Reply>> sizes = new ArrayList<>();
         int database = 0;
         for (DatabaseKey key : keys) {
             if (key.database() != database) {
                 database = key.database();
-                node.send(Words.of("SELECT", Integer.toString(database)));
+                node.send(CommandWords.of("SELECT", Integer.toString(database)));
             }
-            sizes.add(node.send(Words.of(ascii("MEMORY"), ascii("USAGE"), key.bytes())));
+            sizes.add(node.send(CommandWords.of(ascii("MEMORY"), ascii("USAGE"), key.bytes())));
         }
         if (database != 0) {
-            node.send(Words.of("SELECT", "0"));
+            node.send(CommandWords.of("SELECT", "0"));
         }
         List<DatabaseKey> some = new ArrayList<>();
         long sum = 0;
         for (int i = 0; i < keys.size(); i++) {
-            long size = Replies.number(node.await(sizes.get(i), Words.of("MEMORY", "USAGE")), 0);
+            long size = Replies.number(node.await(sizes.get(i), CommandWords.of("MEMORY", "USAGE")), 0);
             if (size > MOST_BYTES) {
-                throw new Divergence("the " + keys.get(i) + " has " + size + " bytes, more than the " + MOST_BYTES
-                        + " up to which a key is copied by itself");
+                throw new DivergenceException("the " + keys.get(i) + " has " + size + " bytes, more than the "
+                        + MOST_BYTES + " up to which a key is copied by itself");
             }
             sum += size;
             if (sum <= TOGETHER_BYTES || some.isEmpty()) {
@@ -149,42 +149,42 @@ public final class SourceReader implements AutoCloseable {
     }
 
     /** The primary's position, which is past every write that preceded this call. */
-    public Position position() throws Setback, InterruptedException {
-        return positionIn(nodes.of(shard).ask(Words.of("INFO", "replication")));
+    public Position position() throws RetryLaterException, InterruptedException {
+        return positionIn(nodes.of(shard).ask(CommandWords.of("INFO", "replication")));
     }
 
     /** The primary's answer to a question, which may be a refusal. */
-    public Reply ask(Words question) throws Setback, InterruptedException {
+    public Reply ask(CommandWords question) throws RetryLaterException, InterruptedException {
         return nodes.of(shard).askOrError(question);
     }
 
     /** The address of the shard's primary, as text for the user. */
-    public String primary() throws Setback, InterruptedException {
+    public String primary() throws RetryLaterException, InterruptedException {
         return nodes.of(shard).toString();
     }
 
     /** The id of the primary's process, which is new at each start; null if the server does not report it. */
-    public @Nullable String runId() throws Setback, InterruptedException {
-        String id = Replies.info(ask(Words.of("INFO", "server"))).field("run_id");
+    public @Nullable String runId() throws RetryLaterException, InterruptedException {
+        String id = Replies.info(ask(CommandWords.of("INFO", "server"))).field("run_id");
         return id == null || id.isEmpty() ? null : id;
     }
 
     /** How many keys the shard has now, in all databases. */
-    public long keys() throws Setback, InterruptedException {
-        InfoText info = Replies.info(nodes.of(shard).ask(Words.of("INFO", "keyspace")));
+    public long keys() throws RetryLaterException, InterruptedException {
+        InfoText info = Replies.info(nodes.of(shard).ask(CommandWords.of("INFO", "keyspace")));
         return Keyspace.of(info).stream().mapToLong(Keyspace::keys).sum();
     }
 
-    private static Value value(DatabaseKey key, Reply reply, ExpiryTimes expiries) throws Setback {
+    private static Value value(DatabaseKey key, Reply reply, ExpiryTimes expiries) throws RetryLaterException {
         List<Reply> told = Replies.elements(reply);
         for (Reply each : told) {
             if (each instanceof Reply.Failure failure) {
-                throw new Obstacle("it answered with " + failure.text());
+                throw new OperatorNeededException("it answered with " + failure.text());
             }
         }
         int expected = expiries == ExpiryTimes.LEFT ? 4 : 3;
         if (told.size() != expected) {
-            throw new Obstacle("its transaction had " + told.size() + " answers; expected " + expected);
+            throw new OperatorNeededException("its transaction had " + told.size() + " answers; expected " + expected);
         }
         Position position = positionIn(told.get(2));
         return new Value(
@@ -195,10 +195,10 @@ public final class SourceReader implements AutoCloseable {
                 position.offset());
     }
 
-    private static Position positionIn(Reply info) throws Setback {
+    private static Position positionIn(Reply info) throws RetryLaterException {
         Position position = Replies.ofPrimary(info);
         if (position == null) {
-            throw new Setback("the source shard has another primary");
+            throw new RetryLaterException("the source shard has another primary");
         }
         return position;
     }

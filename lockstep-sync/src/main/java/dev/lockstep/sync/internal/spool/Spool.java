@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.spool;
 
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
@@ -71,7 +71,7 @@ public final class Spool implements AutoCloseable {
     /**
      * Opens the spool in a folder, which is made if it is missing.
      *
-     * @throws Obstacle if another process has the folder, or it cannot be used
+     * @throws OperatorNeededException if another process has the folder, or it cannot be used
      */
     public static Spool open(Path folder, SpoolLimits limits) {
         try {
@@ -86,7 +86,7 @@ public final class Spool implements AutoCloseable {
                 throw e;
             }
         } catch (IOException e) {
-            throw new Obstacle(
+            throw new OperatorNeededException(
                     "The spool folder " + folder + " cannot be used: " + e + ". Name another one, or repair this one.",
                     e);
         }
@@ -124,9 +124,9 @@ public final class Spool implements AutoCloseable {
         }
     }
 
-    private static Obstacle inUse(Path folder, String pid) {
-        return new Obstacle("The spool " + folder + " is in use by process " + (pid.isEmpty() ? "(unknown)" : pid)
-                + ". End that one first, or name another folder.");
+    private static OperatorNeededException inUse(Path folder, String pid) {
+        return new OperatorNeededException("The spool " + folder + " is in use by process "
+                + (pid.isEmpty() ? "(unknown)" : pid) + ". End that one first, or name another folder.");
     }
 
     private void recover() throws IOException {
@@ -239,7 +239,7 @@ public final class Spool implements AutoCloseable {
             lock.close();
             HELD.remove(folder);
         } catch (IOException e) {
-            throw new Obstacle("The spool " + folder + " could not be closed: " + e, e);
+            throw new OperatorNeededException("The spool " + folder + " could not be closed: " + e, e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

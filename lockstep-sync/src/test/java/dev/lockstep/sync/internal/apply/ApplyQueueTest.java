@@ -3,8 +3,8 @@ package dev.lockstep.sync.internal.apply;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.ExpectedReply;
-import dev.lockstep.sync.internal.command.Words;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
@@ -58,7 +58,7 @@ class ApplyQueueTest {
                     int slot = random.nextInt(SLOTS);
                     String command = i + "." + part;
                     unit.computeIfAbsent(slot, s -> new ArrayList<>())
-                            .add(new TargetCommand(0, Words.of("DO", command), ExpectedReply.ANY));
+                            .add(new TargetCommand(0, CommandWords.of("DO", command), ExpectedReply.ANY));
                     source.expected
                             .computeIfAbsent(slot, s -> new ArrayList<>())
                             .add(command);
@@ -172,7 +172,7 @@ class ApplyQueueTest {
     @Test
     void aUnitIsNeverDivided() {
         ApplyQueue queue = new ApplyQueue(0, 2);
-        TargetCommand command = new TargetCommand(0, Words.of("SET", "a", "b"), ExpectedReply.ANY);
+        TargetCommand command = new TargetCommand(0, CommandWords.of("SET", "a", "b"), ExpectedReply.ANY);
         queue.add(10, Map.of(3, List.of(command, command, command)));
         queue.add(20, Map.of(3, List.of(command)));
         ApplyQueue.Transaction first = queue.take(slot -> true, 1_000).get(0);
@@ -191,7 +191,7 @@ class ApplyQueueTest {
         ApplyQueue queue = new ApplyQueue(0, 10);
         queue.add(5, Map.of());
         assertThat(queue.frontier()).isEqualTo(5);
-        queue.add(10, Map.of(1, List.of(new TargetCommand(0, Words.of("DEL", "a"), ExpectedReply.ANY))));
+        queue.add(10, Map.of(1, List.of(new TargetCommand(0, CommandWords.of("DEL", "a"), ExpectedReply.ANY))));
         queue.add(15, Map.of());
         assertThat(queue.frontier()).isEqualTo(5);
         queue.committed(queue.take(slot -> true, 1_000).get(0));
@@ -219,6 +219,6 @@ class ApplyQueueTest {
     }
 
     private static Map<Integer, List<TargetCommand>> commands(int slot) {
-        return Map.of(slot, List.of(new TargetCommand(0, Words.of("DO", "it"), ExpectedReply.ANY)));
+        return Map.of(slot, List.of(new TargetCommand(0, CommandWords.of("DO", "it"), ExpectedReply.ANY)));
     }
 }

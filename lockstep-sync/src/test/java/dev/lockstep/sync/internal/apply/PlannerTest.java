@@ -3,16 +3,16 @@ package dev.lockstep.sync.internal.apply;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.command.TargetShape;
 import dev.lockstep.sync.internal.command.Unit;
-import dev.lockstep.sync.internal.command.Words;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.outlet.ExpiryGrace;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.spool.ArrivalTimes;
-import dev.lockstep.sync.internal.trouble.Obstacle;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.Arrays;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -22,7 +22,7 @@ class PlannerTest {
     private static final TargetShape CLUSTER = new TargetShape(true, 1);
     private static final TargetShape ONE = new TargetShape(false, 16);
 
-    private static Unit unit(int database, Words... commands) {
+    private static Unit unit(int database, CommandWords... commands) {
         int[] databases = new int[commands.length];
         Arrays.fill(databases, database);
         return new Unit(100, 900, commands, databases, database, commands.length > 1);
@@ -41,7 +41,7 @@ class PlannerTest {
 
     @Test
     void aTransactionStaysWholeWhereThereAreNoSlots() {
-        Plan plan = plan(planner(ONE), unit(3, Words.of("INCR", "a"), Words.of("RENAME", "a", "b")));
+        Plan plan = plan(planner(ONE), unit(3, CommandWords.of("INCR", "a"), CommandWords.of("RENAME", "a", "b")));
         assertThat(plan.isLocal()).isTrue();
         assertThat(texts(plan, 0)).containsExactly("3 INCR a", "3 RENAME a");
     }
@@ -49,7 +49,12 @@ class PlannerTest {
     @Test
     void whatCrossesSlotsIsAStepOfItsOwnBetweenThoseAroundIt() {
         Plan plan = plan(
-                planner(CLUSTER), unit(0, Words.of("INCR", "a"), Words.of("RENAME", "a", "b"), Words.of("INCR", "b")));
+                planner(CLUSTER),
+                unit(
+                        0,
+                        CommandWords.of("INCR", "a"),
+                        CommandWords.of("RENAME", "a", "b"),
+                        CommandWords.of("INCR", "b")));
         assertThat(plan.steps())
                 .extracting(step -> step.getClass().getSimpleName())
                 .containsExactly("Local", "Crossing", "Local");
@@ -58,22 +63,26 @@ class PlannerTest {
     @Test
     void whatAnotherCopyKeepsInTheSourceIsNotCopied() {
         String own = OwnKeys.checkpoints(0);
-        assertThat(plan(planner(ONE), unit(0, Words.of("HSET", own, "1", "7:9")))
+        assertThat(plan(planner(ONE), unit(0, CommandWords.of("HSET", own, "1", "7:9")))
                         .steps())
                 .isEmpty();
-        assertThat(texts(plan(planner(ONE), unit(0, Words.of("HSET", own, "1", "7:9"), Words.of("INCR", "a"))), 0))
+        assertThat(texts(
+                        plan(
+                                planner(ONE),
+                                unit(0, CommandWords.of("HSET", own, "1", "7:9"), CommandWords.of("INCR", "a"))),
+                        0))
                 .containsExactly("0 INCR a");
-        assertThat(texts(plan(planner(ONE), unit(1, Words.of("HSET", own, "1", "x"))), 0))
+        assertThat(texts(plan(planner(ONE), unit(1, CommandWords.of("HSET", own, "1", "x"))), 0))
                 .as("in another database it is data")
                 .hasSize(1);
     }
 
     @Test
     void aDatabaseThatTheTargetLacksIsRefused() {
-        assertThatThrownBy(() -> plan(planner(ONE), unit(16, Words.of("INCR", "a"))))
-                .isInstanceOf(Obstacle.class)
+        assertThatThrownBy(() -> plan(planner(ONE), unit(16, CommandWords.of("INCR", "a"))))
+                .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContainingAll("database 16", "the target has 16");
-        assertThatThrownBy(() -> plan(planner(CLUSTER), unit(1, Words.of("INCR", "a"))))
+        assertThatThrownBy(() -> plan(planner(CLUSTER), unit(1, CommandWords.of("INCR", "a"))))
                 .hasMessageContaining("database 0 only");
     }
 
@@ -81,7 +90,7 @@ class PlannerTest {
     void timesHaveGraceUntilTheCopyIsLive() {
         Planner planner = planner(ONE);
         planner.graceful(true);
-        Unit unit = unit(0, Words.of("PEXPIREAT", "a", "5000"));
+        Unit unit = unit(0, CommandWords.of("PEXPIREAT", "a", "5000"));
         assertThat(plan(planner, unit).local().get(0).get(0).words().number(2)).isEqualTo(5000 + ExpiryGrace.GRACE);
         planner.graceful(false);
         assertThat(plan(planner, unit).local().get(0).get(0).words().number(2)).isEqualTo(5000);
@@ -89,12 +98,12 @@ class PlannerTest {
 
     @Test
     void whatTheCopyKeepsStaysWhenDatabasesChangePlaces() {
-        Plan plan = plan(planner(ONE), unit(0, Words.of("SWAPDB", "0", "2")));
+        Plan plan = plan(planner(ONE), unit(0, CommandWords.of("SWAPDB", "0", "2")));
         assertThat(texts(plan, 0).get(0)).isEqualTo("0 SWAPDB 0");
         assertThat(texts(plan, 0))
                 .contains("2 MOVE " + OwnKeys.RECORDS, "2 MOVE " + OwnKeys.OWNER, "2 MOVE " + OwnKeys.checkpoints(0))
                 .hasSize(7);
-        assertThat(texts(plan(planner(ONE), unit(0, Words.of("SWAPDB", "1", "2"))), 0))
+        assertThat(texts(plan(planner(ONE), unit(0, CommandWords.of("SWAPDB", "1", "2"))), 0))
                 .hasSize(1);
     }
 
@@ -102,22 +111,22 @@ class PlannerTest {
     private static Plan plan(Planner planner, Unit unit) {
         try {
             return planner.plan(unit, (database, command) -> false);
-        } catch (Setback | InterruptedException e) {
+        } catch (RetryLaterException | InterruptedException e) {
             throw new AssertionError(e);
         }
     }
 
     @Test
     void whatTheSourceKnowsIsLeftToOthers() throws Exception {
-        Unit unit = unit(0, Words.of("NOSUCH.COMMAND", "a"), Words.of("INCR", "b"));
+        Unit unit = unit(0, CommandWords.of("NOSUCH.COMMAND", "a"), CommandWords.of("INCR", "b"));
         assertThat(texts(planner(ONE).plan(unit, (database, command) -> true), 0))
                 .containsExactly("0 INCR b");
     }
 
     @Test
     void whatIsNotKnownStopsTheCopyInFrontOfIt() {
-        assertThatThrownBy(() -> plan(planner(ONE), unit(0, Words.of("NOSUCH.COMMAND", "a"))))
-                .isInstanceOf(Obstacle.class)
+        assertThatThrownBy(() -> plan(planner(ONE), unit(0, CommandWords.of("NOSUCH.COMMAND", "a"))))
+                .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContainingAll("before offset 900", "NOSUCH.COMMAND");
     }
 }

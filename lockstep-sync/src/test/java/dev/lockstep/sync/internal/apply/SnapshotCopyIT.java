@@ -4,17 +4,17 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.command.Words;
-import dev.lockstep.sync.internal.outlet.Outlet;
-import dev.lockstep.sync.internal.outlet.Route;
+import dev.lockstep.sync.internal.outlet.SlotRouting;
+import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.Throttle;
 import dev.lockstep.sync.internal.rdb.FileSnapshot;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.rdb.RdbSplitter;
-import dev.lockstep.sync.internal.server.LinkOpener;
 import dev.lockstep.sync.internal.server.RateLimit;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerLinkOpener;
 import dev.lockstep.sync.internal.source.Received;
 import dev.lockstep.topology.Deployment;
 import io.netty.channel.EventLoopGroup;
@@ -36,7 +36,7 @@ class SnapshotCopyIT {
     /** As many keys as there are between two marks, with the large one: a mark is the last thing that happens. */
     private static final int SMALL_KEYS = SnapshotCopy.KEYS_PER_MARK - 1;
 
-    private final EventLoopGroup loops = LinkOpener.loops("snapshot-copy", 1);
+    private final EventLoopGroup loops = ServerLinkOpener.loops("snapshot-copy", 1);
 
     @AfterEach
     void end() {
@@ -48,12 +48,12 @@ class SnapshotCopyIT {
         try (LocalDeployment source =
                         LocalRedis.standalone().config("rdbcompression", "no").start();
                 LocalDeployment target = LocalRedis.standalone().start();
-                Outlet outlet =
-                        new Outlet(Received.at(target.primary()), 1 << 20, System::nanoTime, PATIENCE, UNLIMITED)) {
+                TargetNode outlet =
+                        new TargetNode(Received.at(target.primary()), 1 << 20, System::nanoTime, PATIENCE, UNLIMITED)) {
             source.primary().command("SETRANGE", "large", String.valueOf(2 * RdbSplitter.USUAL_WINDOW), "end");
             source.primary().command("EVAL", "for i = 1, " + SMALL_KEYS + " do redis.call('SET', i, i) end", "0");
             source.primary().command("SAVE");
-            outlet.use(new LinkOpener(Deployment.parse(target.uri()))
+            outlet.use(new ServerLinkOpener(Deployment.parse(target.uri()))
                     .open(loops, outlet.node(), "test", outlet)
                     .join());
             List<CompletableFuture<Reply>> asked = new ArrayList<>();
@@ -68,7 +68,7 @@ class SnapshotCopyIT {
 
                             @Override
                             public void marked(long place) {
-                                asked.add(outlet.link().call(Words.of("PING")));
+                                asked.add(outlet.link().call(CommandWords.of("PING")));
                             }
                         });
             }
@@ -80,19 +80,19 @@ class SnapshotCopyIT {
     }
 
     /** A target that is one server. */
-    private record To(Outlet outlet) implements Route {
+    private record To(TargetNode outlet) implements SlotRouting {
         @Override
         public boolean isSharded() {
             return false;
         }
 
         @Override
-        public Outlet of(int slot) {
+        public TargetNode of(int slot) {
             return outlet;
         }
 
         @Override
-        public Iterable<Outlet> all() {
+        public Iterable<TargetNode> all() {
             return List.of(outlet);
         }
     }

@@ -302,7 +302,7 @@ final class ClientCommands implements AutoCloseable {
         } else if (line.startsWith("FUNCTIONS ")) {
             byte[] libraries = (byte[]) Objects.requireNonNull(client.ok("FUNCTION", "DUMP"));
             client.ok("FUNCTION", "FLUSH");
-            checked(line, client.call(Words.of("FUNCTION", "RESTORE", "").with(2, libraries)));
+            checked(line, client.call(CommandWords.of("FUNCTION", "RESTORE", "").with(2, libraries)));
         } else if (line.startsWith("GONE ")) {
             gone(line.split(" ", -1));
         } else {
@@ -318,7 +318,7 @@ final class ClientCommands implements AutoCloseable {
         return isBefore7 || error.startsWith("ERR unknown command") || error.equals("ERR syntax error");
     }
 
-    private void wake(Words blocking, Words waking) {
+    private void wake(CommandWords blocking, CommandWords waking) {
         if (isBefore7
                 && ((List<?>) Objects.requireNonNull(client.ok("COMMAND", "INFO", blocking.name()))).get(0) == null) {
             return;
@@ -347,7 +347,7 @@ final class ClientCommands implements AutoCloseable {
             restore.set(0, "RESTORE-ASKING");
         }
         restore.addAll(List.of(line).subList(3, line.length));
-        Words words = Words.of(restore.toArray(String[]::new)).with(3, payload);
+        CommandWords words = CommandWords.of(restore.toArray(String[]::new)).with(3, payload);
         checked(String.join(" ", line), client.call(words));
     }
 
@@ -362,7 +362,7 @@ final class ClientCommands implements AutoCloseable {
         client.close();
     }
 
-    private static Words words(String line) {
+    private static CommandWords words(String line) {
         List<String> words = new ArrayList<>();
         Matcher matcher = WORD.matcher(line);
         while (matcher.find()) {
@@ -371,6 +371,6 @@ final class ClientCommands implements AutoCloseable {
                             ? matcher.group(2)
                             : matcher.group(1).replace("\\n", "\n"));
         }
-        return Words.of(words.toArray(String[]::new));
+        return CommandWords.of(words.toArray(String[]::new));
     }
 }

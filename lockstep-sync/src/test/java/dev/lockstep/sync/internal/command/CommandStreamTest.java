@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -63,7 +63,7 @@ class CommandStreamTest {
         StringBuilder text = new StringBuilder(unit.isTransaction() ? "[" : "");
         for (int i = 0; i < unit.count(); i++) {
             text.append(i == 0 ? "" : ";").append(unit.database(i)).append(':');
-            Words words = unit.command(i);
+            CommandWords words = unit.command(i);
             for (int j = 0; j < words.count(); j++) {
                 text.append(j == 0 ? "" : " ").append(new String(words.bytes(j), ISO_8859_1));
             }
@@ -218,7 +218,7 @@ class CommandStreamTest {
     void whatIsNoStreamIsRefusedWithItsOffset(String bytes) {
         String sound = command("SET", "secret", "secret");
         assertThatThrownBy(() -> units(sound + bytes, 100))
-                .isInstanceOf(Obstacle.class)
+                .isInstanceOf(OperatorNeededException.class)
                 .hasMessageMatching("(?s)Offset 1\\d{3} of the replication stream has .*; expected .*")
                 .hasMessageNotContaining("secret");
     }
@@ -246,7 +246,7 @@ class CommandStreamTest {
             try {
                 List<String> units = units(damaged, 100, false, cut);
                 assertThat(units).isEqualTo(units(damaged, 100, false));
-            } catch (Obstacle e) {
+            } catch (OperatorNeededException e) {
                 refused++;
                 assertThat(e).hasMessageContaining("of the replication stream has");
             }

@@ -9,16 +9,16 @@ public final class CommandText {
 
     private CommandText() {}
 
-    public static Words words(String text) {
-        return Words.of(text.split(" ", -1));
+    public static CommandWords words(String text) {
+        return CommandWords.of(text.split(" ", -1));
     }
 
-    public static String text(Words words) {
+    public static String text(CommandWords words) {
         return IntStream.range(0, words.count()).mapToObj(words::text).collect(Collectors.joining(" "));
     }
 
     /** The words at some places. */
-    public static String at(Words words, int... places) {
+    public static String at(CommandWords words, int... places) {
         return Arrays.stream(places).mapToObj(words::text).collect(Collectors.joining(" "));
     }
 
@@ -60,8 +60,8 @@ public final class CommandText {
             return "swap " + swap.one() + " " + swap.other();
         } else if (effect instanceof Effect.Select select) {
             return "select " + select.database();
-        } else if (effect instanceof Effect.Unsaid unsaid) {
-            return "read, or else: " + unsaid.reason();
+        } else if (effect instanceof Effect.Unknown unknown) {
+            return "read, or else: " + unknown.reason();
         } else if (effect instanceof Effect.Refused refused) {
             return "refused: " + refused.reason();
         }

@@ -258,7 +258,7 @@ class EffectDecisionTest {
 
     @Test
     void a_refusal_shows_no_value() {
-        Words secret = Words.of("hunter2 swordfish".getBytes(StandardCharsets.UTF_8), new byte[] {1});
+        CommandWords secret = CommandWords.of("hunter2 swordfish".getBytes(StandardCharsets.UTF_8), new byte[] {1});
         assertThat(text(EffectDecision.of(secret, 0, WHOLE, 0)))
                 .contains("of 17 bytes")
                 .doesNotContain("hunter2");

@@ -28,7 +28,7 @@ class PlainFormTest {
         "INCR k, false",
     })
     void aTimeMayCountFromWhenItWasSent(String line, boolean counts) {
-        Words words = Words.of(line.split(" "));
+        CommandWords words = CommandWords.of(line.split(" "));
         assertThat(PlainForm.countsFromThen(Objects.requireNonNull(ReplicatedCommand.of(words)), words))
                 .isEqualTo(counts);
     }

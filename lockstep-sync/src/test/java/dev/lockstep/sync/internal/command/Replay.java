@@ -39,7 +39,7 @@ final class Replay implements AutoCloseable {
         ports.forEach(port -> nodes.put(port, new RespSocket(port)));
     }
 
-    void apply(Words sent) {
+    void apply(CommandWords sent) {
         Effect effect = EffectDecision.of(sent, database, shape, System.currentTimeMillis());
         commands.add(Objects.requireNonNull(ReplicatedCommand.of(sent)));
         kinds.merge(effect.getClass().getSimpleName(), 1, Integer::sum);
@@ -68,7 +68,7 @@ final class Replay implements AutoCloseable {
             everywhere(functions.words());
         } else if (effect instanceof Effect.Select select) {
             database = select.database();
-            everywhere(Words.of("SELECT", Integer.toString(database)));
+            everywhere(CommandWords.of("SELECT", Integer.toString(database)));
         } else if (effect instanceof Effect.Refused refused) {
             throw new AssertionError(CommandText.text(sent) + " is refused: " + refused.reason());
         } else if (!(effect instanceof Effect.Nothing
@@ -80,7 +80,7 @@ final class Replay implements AutoCloseable {
     }
 
     /** Whether a command on one slot is answered as expected. */
-    boolean isAnsweredAsExpected(Words sent) {
+    boolean isAnsweredAsExpected(CommandWords sent) {
         SlotCommand command =
                 ((Effect.OneSlot) EffectDecision.of(sent, database, shape, System.currentTimeMillis())).command();
         return isExpected(command, node(command.slot()).call(command.words()));
@@ -150,15 +150,15 @@ final class Replay implements AutoCloseable {
         names.values().forEach(name -> ok(computation.slot(), command("DEL", name)));
     }
 
-    private void everywhere(Words words) {
+    private void everywhere(CommandWords words) {
         nodes.values().forEach(node -> ok(node.call(words), words));
     }
 
-    private @Nullable Object ok(int slot, Words words) {
+    private @Nullable Object ok(int slot, CommandWords words) {
         return ok(node(slot).call(words), words);
     }
 
-    private static @Nullable Object ok(@Nullable Object reply, Words words) {
+    private static @Nullable Object ok(@Nullable Object reply, CommandWords words) {
         if (reply instanceof RespSocket.ErrorReply error) {
             throw new AssertionError(CommandText.text(words) + ": " + error.text());
         }
@@ -169,11 +169,11 @@ final class Replay implements AutoCloseable {
         return bySlot.computeIfAbsent(slot, s -> Objects.requireNonNull(nodes.get(portOfSlot.applyAsInt(s))));
     }
 
-    private static Words command(String name, byte[]... arguments) {
+    private static CommandWords command(String name, byte[]... arguments) {
         List<byte[]> words = new ArrayList<>();
         words.add(ascii(name));
         words.addAll(List.of(arguments));
-        return Words.of(words.toArray(byte[][]::new));
+        return CommandWords.of(words.toArray(byte[][]::new));
     }
 
     private static byte[] ascii(String text) {

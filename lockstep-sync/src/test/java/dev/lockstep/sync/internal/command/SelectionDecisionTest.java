@@ -22,7 +22,7 @@ class SelectionDecisionTest {
         if (left.refusal() != null) {
             return "stops";
         }
-        Words words = left.words();
+        CommandWords words = left.words();
         return words == null ? "nothing" : CommandText.text(words) + (left.mayFindIt() ? " (may be there)" : "");
     }
 
@@ -112,7 +112,7 @@ class SelectionDecisionTest {
 
     @Test
     void aStopNamesTheCommandAndTheKeyEscaped() {
-        SelectionDecision.Left left = SelectionDecision.of(Words.of("RENAME", "out", "in\n"), 0, SOME);
+        SelectionDecision.Left left = SelectionDecision.of(CommandWords.of("RENAME", "out", "in\n"), 0, SOME);
         assertThat(left.refusal())
                 .startsWith("RENAME makes the key 'in\\x0a', which is copied, from keys that are not copied");
     }

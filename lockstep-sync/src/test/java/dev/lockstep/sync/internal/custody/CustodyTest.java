@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.custody;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.lockstep.sync.internal.trouble.SourceMoved;
+import dev.lockstep.sync.internal.trouble.SlotsMovedException;
 import java.util.BitSet;
 import java.util.Map;
 import org.junit.jupiter.api.BeforeEach;
@@ -61,7 +61,7 @@ class CustodyTest {
     void lanesThatWouldWaitForEachOtherDoNot() throws InterruptedException {
         assertThat(custody.await(1, Map.of(0, 40L), () -> 0, 0)).isFalse();
         assertThatThrownBy(() -> custody.await(0, Map.of(1, 9L), () -> 0, 0))
-                .isInstanceOf(SourceMoved.class)
+                .isInstanceOf(SlotsMovedException.class)
                 .hasMessageContaining("to and fro");
         custody.goesOn(1);
         assertThat(custody.await(0, Map.of(1, 9L), () -> 0, 0)).isFalse();

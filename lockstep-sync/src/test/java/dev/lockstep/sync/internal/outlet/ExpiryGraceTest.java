@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.outlet;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import org.junit.jupiter.api.Test;
 
 class ExpiryGraceTest {
@@ -12,6 +12,6 @@ class ExpiryGraceTest {
     void graceIsTakenBack() {
         assertThat(ExpiryGrace.trueTime(ExpiryGrace.graced(1_800_000_000_000L))).isEqualTo(1_800_000_000_000L);
         assertThat(ExpiryGrace.trueTime(1_800_000_000_000L)).isEqualTo(1_800_000_000_000L);
-        assertThatThrownBy(() -> ExpiryGrace.graced(ExpiryGrace.GRACE)).isInstanceOf(Obstacle.class);
+        assertThatThrownBy(() -> ExpiryGrace.graced(ExpiryGrace.GRACE)).isInstanceOf(OperatorNeededException.class);
     }
 }

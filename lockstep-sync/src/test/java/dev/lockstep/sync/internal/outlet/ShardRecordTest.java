@@ -4,8 +4,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.trouble.Divergence;
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.DivergenceException;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.SlotRange;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -41,7 +41,7 @@ class ShardRecordTest {
     @ValueSource(strings = {"", "x", "generation=1 phase=COPY", "generation=one phase=COPY history=a offset=1"})
     void whatIsNoRecordIsNotGuessed(String text) {
         assertThatThrownBy(() -> ShardRecord.parse(1, text))
-                .isInstanceOf(Obstacle.class)
+                .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContainingAll("source shard 1", "cannot be read", OwnKeys.PREFIX);
     }
 
@@ -63,9 +63,9 @@ class ShardRecordTest {
     void whatTheStreamDoesNotBringBackIsCopiedAnew() {
         ShardRecord latest = RECORD.in(ShardRecord.Phase.LIVE);
         ShardRecord earlier = latest.at("abc", 1000, 3);
-        assertThat(earlier.mended().until(latest)).isEqualTo(earlier.mended());
-        assertThatThrownBy(() -> earlier.until(latest.mended())).isInstanceOf(Divergence.class);
-        assertThatThrownBy(() -> earlier.until(latest.owning(List.of()))).isInstanceOf(Divergence.class);
+        assertThat(earlier.repaired().until(latest)).isEqualTo(earlier.repaired());
+        assertThatThrownBy(() -> earlier.until(latest.repaired())).isInstanceOf(DivergenceException.class);
+        assertThatThrownBy(() -> earlier.until(latest.owning(List.of()))).isInstanceOf(DivergenceException.class);
         assertThat(latest.until(latest.owning(List.of())).slots())
                 .as("nothing was applied since")
                 .isEmpty();

@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.rdb;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
@@ -64,12 +64,12 @@ class DumpPayloadTest {
     void whatCannotCrossIsSaid() {
         byte[] fields = payload(RdbType.HASH_LISTPACK_EX, 12, new byte[] {0});
         assertThatThrownBy(() -> DumpPayload.forTarget(fields, REDIS_7_0))
-                .isInstanceOf(Obstacle.class)
+                .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContainingAll("field TTLs", "Redis 7.0");
         byte[] unknown = string(12);
         unknown[0] = 99;
         assertThatThrownBy(() -> DumpPayload.forTarget(withoutChecksum(unknown), REDIS_7_0))
-                .isInstanceOf(Obstacle.class)
+                .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("begins with 99");
     }
 
@@ -78,10 +78,10 @@ class DumpPayloadTest {
         byte[] damaged = string(12);
         damaged[2] ^= 1;
         assertThatThrownBy(() -> DumpPayload.forTarget(damaged, REDIS_7_0))
-                .isInstanceOf(Obstacle.class)
+                .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("damaged");
         assertThatThrownBy(() -> DumpPayload.forTarget(new byte[4], REDIS_7_0))
-                .isInstanceOf(Obstacle.class)
+                .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("4 bytes");
     }
 }

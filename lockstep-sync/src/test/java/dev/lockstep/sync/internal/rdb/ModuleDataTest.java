@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.rdb;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -68,8 +68,8 @@ class ModuleDataTest {
                 .end();
         RdbSplitter splitter = splitter(damaged);
         assertThatThrownBy(splitter::next)
-                .isInstanceOf(Obstacle.class)
-                .hasCauseInstanceOf(RdbDamage.class)
+                .isInstanceOf(OperatorNeededException.class)
+                .hasCauseInstanceOf(RdbDamageException.class)
                 .hasMessageContaining("a module's data cannot have a part of the kind 6")
                 .hasMessageContaining("before the first key");
         assertThat(splitter.facts().leftOut()).isEmpty();

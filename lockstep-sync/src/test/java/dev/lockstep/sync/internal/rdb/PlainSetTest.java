@@ -83,13 +83,13 @@ class PlainSetTest {
                 new ListpackBytes().text("some").number(300).number(1 << 30).bytes();
         for (int length = 0; length < listpack.length; length++) {
             byte[] cut = value(Arrays.copyOf(listpack, length));
-            assertThatThrownBy(() -> rewrite(cut)).isInstanceOf(RdbDamage.class);
+            assertThatThrownBy(() -> rewrite(cut)).isInstanceOf(RdbDamageException.class);
         }
         byte[] longer = value(Arrays.copyOf(listpack, listpack.length + 1));
-        assertThatThrownBy(() -> rewrite(longer)).isInstanceOf(RdbDamage.class);
+        assertThatThrownBy(() -> rewrite(longer)).isInstanceOf(RdbDamageException.class);
         for (String hex : new String[] {"f000000080", "f0ffffffff", "f5", "bf", "ef"}) {
             byte[] entry = java.util.HexFormat.of().parseHex("000000000000" + hex + "ff");
-            assertThatThrownBy(() -> rewrite(value(entry))).isInstanceOf(RdbDamage.class);
+            assertThatThrownBy(() -> rewrite(value(entry))).isInstanceOf(RdbDamageException.class);
         }
     }
 
@@ -104,7 +104,7 @@ class PlainSetTest {
             try {
                 rewrite(value(noise));
                 read++;
-            } catch (RdbDamage e) {
+            } catch (RdbDamageException e) {
                 assertThat(e).hasMessageContaining("set");
             }
         }

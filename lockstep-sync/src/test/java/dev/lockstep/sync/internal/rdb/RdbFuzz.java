@@ -3,8 +3,8 @@ package dev.lockstep.sync.internal.rdb;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.sync.internal.rdb.RdbSplitter.Item;
-import dev.lockstep.sync.internal.trouble.Obstacle;
-import dev.lockstep.sync.internal.trouble.SourceMoved;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.SlotsMovedException;
 import dev.lockstep.topology.internal.KeySlot;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -101,10 +101,10 @@ final class RdbFuzz {
                 use(splitter);
             }
             return true;
-        } catch (Obstacle e) {
+        } catch (OperatorNeededException e) {
             assertThat(e).hasMessageContaining("snapshot").hasMessageMatching("(?s).{40,900}");
             return false;
-        } catch (SourceMoved e) { // a byte has become the one that announces a slot on its way
+        } catch (SlotsMovedException e) { // a byte has become the one that announces a slot on its way
             return false;
         }
     }

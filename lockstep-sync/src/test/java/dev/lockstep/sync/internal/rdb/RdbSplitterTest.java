@@ -5,8 +5,8 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.lockstep.sync.internal.rdb.RdbSplitter.Item;
-import dev.lockstep.sync.internal.trouble.Obstacle;
-import dev.lockstep.sync.internal.trouble.SourceMoved;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.SlotsMovedException;
 import dev.lockstep.topology.internal.KeySlot;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
@@ -202,12 +202,12 @@ class RdbSplitterTest {
         splitter.next();
         assertThat(value.atHand(set)).isFalse();
         assertThatThrownBy(() -> value.payloadLength(set))
-                .isInstanceOf(Obstacle.class)
+                .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("too large to be rewritten as a set (type 2)")
                 .hasMessageContaining("'large' (database 0), a small set of Redis 7.2");
         splitter.next();
         assertThatThrownBy(() -> value.payloadLength(set))
-                .isInstanceOf(Obstacle.class)
+                .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("in the value of the key 'broken'");
     }
 
@@ -298,7 +298,7 @@ class RdbSplitterTest {
         assertThat(facts.number("repl-stream-db", -1)).isEqualTo(2);
         assertThat(facts.number("repl-offset", -1)).isEqualTo(123456789012L);
         assertThat(facts.number("nothing", -1)).isEqualTo(-1);
-        assertThatThrownBy(() -> facts.number("redis-ver", -1)).isInstanceOf(Obstacle.class);
+        assertThatThrownBy(() -> facts.number("redis-ver", -1)).isInstanceOf(OperatorNeededException.class);
         assertThat(facts.keys()).isEqualTo(100);
         assertThat(facts.slot()).isEqualTo(16383);
         assertThat(facts.slotKeys()).isEqualTo(60);
@@ -351,7 +351,7 @@ class RdbSplitterTest {
         }
         splitter.next();
         assertThatThrownBy(() -> splitter.value().plain(100))
-                .isInstanceOf(Obstacle.class)
+                .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("'broken'")
                 .hasMessageContaining("does not give the 2 bytes");
     }
@@ -410,7 +410,7 @@ class RdbSplitterTest {
         int at = new String(bad, UTF_8).indexOf("key-SET");
         bad[at] ^= 1;
         assertThatThrownBy(() -> walk(splitter(bad)))
-                .isInstanceOf(Obstacle.class)
+                .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("checksum at byte " + (bad.length - 8))
                 .hasMessageContaining("start the copy again");
         walk(new RdbSplitter(new HeldSnapshot(bad), WINDOW, false));
@@ -432,7 +432,7 @@ class RdbSplitterTest {
                 .readAllBytes();
         int from = new String(link, StandardCharsets.ISO_8859_1).indexOf("REDIS0014");
         assertThatThrownBy(() -> walk(splitter(Arrays.copyOfRange(link, from, link.length))))
-                .isInstanceOf(Obstacle.class)
+                .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("before the key '")
                 .hasMessageContaining("type byte 2");
     }
@@ -447,7 +447,7 @@ class RdbSplitterTest {
     })
     void otherBeginningsAreRefused(String beginning, String told) {
         assertThatThrownBy(() -> walk(splitter(RdbBytes.of(beginning).end())))
-                .isInstanceOf(Obstacle.class)
+                .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining(told)
                 .hasMessageContaining(beginning.substring(0, 9));
     }
@@ -471,7 +471,7 @@ class RdbSplitterTest {
                 .string("value")
                 .end();
         assertThatThrownBy(() -> walk(splitter(snapshot)))
-                .isInstanceOf(Obstacle.class)
+                .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("beyond byte 21,")
                 .hasMessageContaining("'the\\x0akey\\x27' (database 7)")
                 .hasMessageContaining(told)
@@ -488,7 +488,7 @@ class RdbSplitterTest {
         byte[] snapshot =
                 RdbBytes.of(magic).set("before", "1").octets(code).length(3).end();
         assertThatThrownBy(() -> walk(splitter(snapshot)))
-                .isInstanceOf(Obstacle.class)
+                .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("beyond byte 19, after the key 'before' (database 0)")
                 .hasMessageContaining(told);
     }
@@ -500,7 +500,7 @@ class RdbSplitterTest {
                 .octets(243)
                 .length(1)
                 .end();
-        assertThatThrownBy(() -> walk(splitter(snapshot))).isInstanceOf(SourceMoved.class);
+        assertThatThrownBy(() -> walk(splitter(snapshot))).isInstanceOf(SlotsMovedException.class);
     }
 
     @Test
@@ -509,7 +509,7 @@ class RdbSplitterTest {
         for (int length = 0; length < whole.length; length++) {
             byte[] cut = Arrays.copyOf(whole, length);
             assertThatThrownBy(() -> walk(new RdbSplitter(new HeldSnapshot(cut), 64, true)))
-                    .isInstanceOf(Obstacle.class)
+                    .isInstanceOf(OperatorNeededException.class)
                     .hasMessageContaining("ends at byte " + length)
                     .hasMessageContaining("Start the copy again");
         }
@@ -535,7 +535,7 @@ class RdbSplitterTest {
                 .end();
         for (byte[] snapshot : new byte[][] {raw, packed, unpacked}) {
             assertThatThrownBy(() -> walk(splitter(snapshot)))
-                    .isInstanceOf(Obstacle.class)
+                    .isInstanceOf(OperatorNeededException.class)
                     .hasMessageMatching(
                             ".*at byte [0-9]+ a (string of|length or count|key begins).*before the first key.*");
         }
@@ -557,7 +557,7 @@ class RdbSplitterTest {
             byte[] snapshot = out.length(length).raw(new byte[100]).end();
             assertThatThrownBy(() -> walk(splitter(snapshot)))
                     .as(type.toString())
-                    .isInstanceOf(Obstacle.class);
+                    .isInstanceOf(OperatorNeededException.class);
         }
     }
 
@@ -572,7 +572,7 @@ class RdbSplitterTest {
                 .octets(0xc7)
                 .end();
         assertThatThrownBy(() -> walk(splitter(snapshot)))
-                .isInstanceOf(Obstacle.class)
+                .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("at byte 25 a string cannot begin with the byte 199")
                 .hasMessageContaining("in the value of the key 'list' (database 2), a list (type 1)")
                 .hasMessageNotContaining("secret");

@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.rdb;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -76,6 +76,6 @@ class RestoreStampTest {
                 .isEqualTo(new RdbFormat(10));
         assertThat(RdbFormat.ofPayload(new byte[] {9, 9, 0x50, 0, 1, 2, 3, 4, 5, 6, 7, 8}))
                 .isEqualTo(new RdbFormat(80));
-        assertThatThrownBy(() -> RdbFormat.ofPayload(new byte[9])).isInstanceOf(Obstacle.class);
+        assertThatThrownBy(() -> RdbFormat.ofPayload(new byte[9])).isInstanceOf(OperatorNeededException.class);
     }
 }

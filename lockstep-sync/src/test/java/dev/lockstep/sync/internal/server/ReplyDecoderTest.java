@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.util.ArrayList;
@@ -108,7 +108,7 @@ class ReplyDecoderTest {
             })
     void whatIsNoReplyIsRefused(String text) {
         assertThatThrownBy(() -> decode(new ReplyDecoder(100), Unpooled.copiedBuffer(text, UTF_8)))
-                .isInstanceOf(Obstacle.class)
+                .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("Expected a reply of a Redis server");
     }
 
@@ -127,7 +127,7 @@ class ReplyDecoderTest {
     void arraysWithoutEndAreRefused() {
         String nested = String.join("", Collections.nCopies(33, "*1\r\n"));
         assertThatThrownBy(() -> new ReplyDecoder(100).next(Unpooled.copiedBuffer(nested, UTF_8)))
-                .isInstanceOf(Obstacle.class)
+                .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("deep");
     }
 
@@ -148,7 +148,7 @@ class ReplyDecoderTest {
                     decode(decoder, Unpooled.wrappedBuffer(noise, at, count));
                     at += count;
                 }
-            } catch (Obstacle e) {
+            } catch (OperatorNeededException e) {
                 assertThat(e).hasMessageContaining("Expected a reply");
             }
         }

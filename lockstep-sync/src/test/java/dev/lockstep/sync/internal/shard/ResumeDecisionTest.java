@@ -2,8 +2,8 @@ package dev.lockstep.sync.internal.shard;
 
 import static dev.lockstep.sync.internal.shard.ResumeDecision.ASK_FOR_SNAPSHOT;
 import static dev.lockstep.sync.internal.shard.ResumeDecision.ASK_FOR_STREAM;
-import static dev.lockstep.sync.internal.shard.ResumeDecision.BEGIN_ANEW;
 import static dev.lockstep.sync.internal.shard.ResumeDecision.FOLLOW;
+import static dev.lockstep.sync.internal.shard.ResumeDecision.START_OVER;
 import static dev.lockstep.sync.internal.shard.ResumeDecision.TAKE_THE_REST;
 import static org.assertj.core.api.Assertions.assertThat;
 
@@ -39,7 +39,7 @@ class ResumeDecisionTest {
         assertThat(decide(phase, ANOTHER_SNAPSHOT))
                 .as("an old snapshot would take the target back")
                 .isEqualTo(ASK_FOR_STREAM);
-        assertThat(decide(phase, new Arrived(false, "other", true))).isEqualTo(BEGIN_ANEW);
+        assertThat(decide(phase, new Arrived(false, "other", true))).isEqualTo(START_OVER);
         assertThat(decide(phase, new Arrived(false, null, true))).isEqualTo(ASK_FOR_SNAPSHOT);
     }
 
@@ -49,22 +49,22 @@ class ResumeDecisionTest {
         assertThat(decide(ShardRecord.Phase.COPY, same)).isEqualTo(TAKE_THE_REST);
         assertThat(ResumeDecision.of(record(ShardRecord.Phase.COPY), same, true))
                 .as("the snapshot would undo what came behind it")
-                .isEqualTo(BEGIN_ANEW);
-        assertThat(decide(ShardRecord.Phase.COPY, ANOTHER_SNAPSHOT)).isEqualTo(BEGIN_ANEW);
+                .isEqualTo(START_OVER);
+        assertThat(decide(ShardRecord.Phase.COPY, ANOTHER_SNAPSHOT)).isEqualTo(START_OVER);
         assertThat(decide(ShardRecord.Phase.COPY, Arrived.NOTHING)).isEqualTo(ASK_FOR_SNAPSHOT);
     }
 
     @Test
     void whatDiffersIsCopiedAnewThoughTheSpoolGoesOn() {
         assertThat(decide(ShardRecord.Phase.DIVERGED, new Arrived(true, "first", false)))
-                .isEqualTo(BEGIN_ANEW);
+                .isEqualTo(START_OVER);
         assertThat(decide(ShardRecord.Phase.DIVERGED, new Arrived(true, null, false)))
                 .isEqualTo(ASK_FOR_SNAPSHOT);
     }
 
     @Test
     void whereNothingIsRememberedEverythingIsCopied() {
-        assertThat(ResumeDecision.of(null, ANOTHER_SNAPSHOT, false)).isEqualTo(BEGIN_ANEW);
+        assertThat(ResumeDecision.of(null, ANOTHER_SNAPSHOT, false)).isEqualTo(START_OVER);
         assertThat(ResumeDecision.of(null, Arrived.NOTHING, false)).isEqualTo(ASK_FOR_SNAPSHOT);
     }
 }

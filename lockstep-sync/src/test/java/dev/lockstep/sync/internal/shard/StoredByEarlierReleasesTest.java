@@ -6,7 +6,7 @@ import dev.lockstep.sync.internal.command.CommandStream;
 import dev.lockstep.sync.internal.command.CommandText;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.command.Unit;
-import dev.lockstep.sync.internal.outlet.CopyMemory;
+import dev.lockstep.sync.internal.outlet.CopyRecord;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.spool.Generation;
@@ -30,8 +30,8 @@ class StoredByEarlierReleasesTest {
                 .toURI());
     }
 
-    private static CopyMemory memory() throws IOException, URISyntaxException {
-        return CopyMemory.of(new Reply.Many(Files.readAllLines(stored("lanes.txt")).stream()
+    private static CopyRecord memory() throws IOException, URISyntaxException {
+        return CopyRecord.of(new Reply.Many(Files.readAllLines(stored("lanes.txt")).stream()
                 .<Reply>map(line -> new Reply.Bulk(line.getBytes(StandardCharsets.US_ASCII)))
                 .toList()));
     }
@@ -44,7 +44,7 @@ class StoredByEarlierReleasesTest {
                 Files.copy(file, copy.resolve(file.getFileName()));
             }
         }
-        CopyMemory memory = memory();
+        CopyRecord memory = memory();
         assertThat(memory.isBegun()).isTrue();
         assertThat(memory.selection()).isEqualTo(Selection.ALL.toString());
         ShardRecord record = memory.lanes().get(0);

@@ -3,10 +3,10 @@ package dev.lockstep.sync.internal.source;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.command.Words;
-import dev.lockstep.sync.internal.server.Link;
-import dev.lockstep.sync.internal.server.LinkOpener;
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerLink;
+import dev.lockstep.sync.internal.server.ServerLinkOpener;
 import dev.lockstep.topology.Deployment;
 import io.netty.buffer.ByteBuf;
 import io.netty.channel.EventLoopGroup;
@@ -17,22 +17,22 @@ import java.util.concurrent.atomic.AtomicReference;
 /** Writes of every kind to one server, over a link, as many as are asked for. */
 final class Load implements AutoCloseable {
 
-    private final EventLoopGroup loops = LinkOpener.loops("load", 1);
-    private final Link link;
+    private final EventLoopGroup loops = ServerLinkOpener.loops("load", 1);
+    private final ServerLink link;
     private final AtomicReference<String> lost = new AtomicReference<>("");
     private final AtomicReference<String> failure = new AtomicReference<>("");
     private final AtomicInteger unanswered = new AtomicInteger();
 
     Load(Deployment deployment, LocalServer server) {
-        link = new LinkOpener(deployment)
+        link = new ServerLinkOpener(deployment)
                 .open(loops, Received.at(server), "load", lost::set)
                 .join();
     }
 
     /** Sends them, and returns without waiting for replies. */
-    void send(Words... commands) {
+    void send(CommandWords... commands) {
         ByteBuf batch = link.buffer(256);
-        for (Words command : commands) {
+        for (CommandWords command : commands) {
             command.writeTo(batch);
         }
         unanswered.addAndGet(commands.length);
@@ -48,21 +48,22 @@ final class Load implements AutoCloseable {
     void mixed(int number) {
         String n = Integer.toString(number);
         send(
-                Words.of("INCR", "{k}counter"),
-                Words.of("SET", "{k}s" + number % 50, "v" + n, "EX", "1000"),
-                Words.of("RPUSH", "{k}list", n, ""),
-                Words.of("LPOP", "{k}list"),
-                Words.of("MULTI"),
-                Words.of("HSET", "{k}hash", "f" + number % 20, n),
-                Words.of("INCR", "{k}counter"),
-                Words.of("EXEC"),
-                Words.of("ZADD", "{k}zset", n, "m" + number % 30),
-                Words.of("SADD", "{k}set", n, "x"),
-                Words.of("SPOP", "{k}set"),
-                Words.of("XADD", "{k}stream", "MAXLEN", "100", "*", "f", n),
-                Words.of("EVAL", "redis.call('INCR',KEYS[1]); redis.call('DEL',KEYS[2])", "2", "{k}counter", "{k}tmp"),
-                Words.of("PEXPIRE", "{k}s" + number % 50, "1"),
-                Words.of("GET", "{k}s1"));
+                CommandWords.of("INCR", "{k}counter"),
+                CommandWords.of("SET", "{k}s" + number % 50, "v" + n, "EX", "1000"),
+                CommandWords.of("RPUSH", "{k}list", n, ""),
+                CommandWords.of("LPOP", "{k}list"),
+                CommandWords.of("MULTI"),
+                CommandWords.of("HSET", "{k}hash", "f" + number % 20, n),
+                CommandWords.of("INCR", "{k}counter"),
+                CommandWords.of("EXEC"),
+                CommandWords.of("ZADD", "{k}zset", n, "m" + number % 30),
+                CommandWords.of("SADD", "{k}set", n, "x"),
+                CommandWords.of("SPOP", "{k}set"),
+                CommandWords.of("XADD", "{k}stream", "MAXLEN", "100", "*", "f", n),
+                CommandWords.of(
+                        "EVAL", "redis.call('INCR',KEYS[1]); redis.call('DEL',KEYS[2])", "2", "{k}counter", "{k}tmp"),
+                CommandWords.of("PEXPIRE", "{k}s" + number % 50, "1"),
+                CommandWords.of("GET", "{k}s1"));
     }
 
     /** How often {@link #mixed} increases the counter. */
@@ -70,7 +71,7 @@ final class Load implements AutoCloseable {
 
     /** The answer to one command, after all that was sent before. */
     Reply call(String... words) {
-        return link.call(Words.of(words)).join();
+        return link.call(CommandWords.of(words)).join();
     }
 
     void awaitAnswers() {

@@ -4,7 +4,7 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.io.IOException;
@@ -157,14 +157,14 @@ class PsyncDecoderTest {
             })
     void whatNoServerSays(String bytes) {
         assertThatThrownBy(() -> told(bytes))
-                .isInstanceOf(Obstacle.class)
+                .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("Expected the answer of a Redis or Valkey server to PSYNC");
     }
 
     @Test
     void aLineWithoutEnd() {
         assertThatThrownBy(() -> told("+" + "x".repeat(2000)))
-                .isInstanceOf(Obstacle.class)
+                .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("without a line feed");
     }
 }

@@ -6,8 +6,8 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.command.CommandStream;
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Unit;
-import dev.lockstep.sync.internal.command.Words;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.SpoolLimits;
@@ -45,7 +45,10 @@ class PsyncSourceIT {
             for (int i = 0; i < 300; i++) {
                 load.mixed(i);
             }
-            load.send(Words.of("SELECT", "7"), Words.of("SET", "seven", "x".repeat(300_000)), Words.of("SELECT", "0"));
+            load.send(
+                    CommandWords.of("SELECT", "7"),
+                    CommandWords.of("SET", "seven", "x".repeat(300_000)),
+                    CommandWords.of("SELECT", "0"));
             load.awaitAnswers();
             long before = counter(servers.primary());
             try (Received received = new Received(servers.uri(), servers.primary(), folder)) {
@@ -120,7 +123,7 @@ class PsyncSourceIT {
     void aNewProcessContinuesWhereTheSpoolEnds() throws Exception {
         try (LocalDeployment servers = quick().start();
                 Load load = new Load(Deployment.parse(servers.uri()), servers.primary())) {
-            load.send(Words.of("SELECT", "3"));
+            load.send(CommandWords.of("SELECT", "3"));
             for (int life = 0; life < 3; life++) {
                 try (Received received = new Received(servers.uri(), servers.primary(), folder)) {
                     received.awaitTold(life == 0 ? "arrived" : "continued", 1);
@@ -209,7 +212,8 @@ class PsyncSourceIT {
                 received.awaitTold("arrived", 1);
                 received.awaitCaughtUp(servers.primary());
             }
-            load.send(Words.of("SET", "a", "x".repeat(100_000)), Words.of("SET", "b", "x".repeat(100_000)));
+            load.send(
+                    CommandWords.of("SET", "a", "x".repeat(100_000)), CommandWords.of("SET", "b", "x".repeat(100_000)));
             load.awaitAnswers();
             try (Received received = new Received(servers.uri(), servers.primary(), folder)) {
                 Generation old = received.current();
@@ -234,7 +238,7 @@ class PsyncSourceIT {
             received.awaitTold("arrived", 1);
             String value = "x".repeat(10_000);
             for (int i = 0; i < 5000; i++) {
-                load.send(Words.of("SET", "key" + i % 100, value));
+                load.send(CommandWords.of("SET", "key" + i % 100, value));
                 if (i % 250 == 249) {
                     load.awaitAnswers();
                 }
@@ -261,7 +265,7 @@ class PsyncSourceIT {
                         new SpoolLimits(300_000, 20_000))) {
             received.awaitTold("arrived", 1);
             for (int i = 0; i < 50; i++) {
-                load.send(Words.of("INCR", "{k}counter"), Words.of("SET", "a", "x".repeat(10_000)));
+                load.send(CommandWords.of("INCR", "{k}counter"), CommandWords.of("SET", "a", "x".repeat(10_000)));
             }
             load.awaitAnswers();
             received.awaitTold("waiting", 1);
@@ -291,7 +295,7 @@ class PsyncSourceIT {
         try (LocalDeployment servers =
                         quick().config("repl-diskless-sync", diskless).start();
                 Load load = new Load(Deployment.parse(servers.uri()), servers.primary())) {
-            load.send(Words.of("SET", "a", randomText(200_000)));
+            load.send(CommandWords.of("SET", "a", randomText(200_000)));
             load.awaitAnswers();
             try (Received received = new Received(
                     Deployment.parse(servers.uri()),

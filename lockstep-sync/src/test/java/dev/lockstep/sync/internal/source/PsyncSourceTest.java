@@ -6,7 +6,7 @@ import dev.lockstep.sync.internal.command.CommandText;
 import dev.lockstep.sync.internal.server.Peer;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.SpoolLimits;
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.InfoText;
@@ -92,7 +92,7 @@ class PsyncSourceTest {
     }
 
     private static String greeting(String info) {
-        return Greeting.of(new InfoText(info)).stream()
+        return ReplicaHandshake.of(new InfoText(info)).stream()
                 .map(CommandText::text)
                 .toList()
                 .toString();
@@ -306,7 +306,7 @@ class PsyncSourceTest {
             try {
                 new PsyncDecoder(new CountingIntake(snapshot, ends))
                         .feed(Unpooled.copiedBuffer(damaged, StandardCharsets.ISO_8859_1));
-            } catch (Obstacle e) {
+            } catch (OperatorNeededException e) {
                 errors.add(String.valueOf(e.getMessage()));
             }
             assertThat(ends.get()).isLessThanOrEqualTo(1);

@@ -5,9 +5,9 @@ import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.command.CommandStream;
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Unit;
-import dev.lockstep.sync.internal.command.Words;
-import dev.lockstep.sync.internal.server.LinkOpener;
+import dev.lockstep.sync.internal.server.ServerLinkOpener;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.SnapshotFile;
 import dev.lockstep.sync.internal.spool.Spool;
@@ -39,7 +39,7 @@ public final class Received implements AutoCloseable, SourceListener {
     final PsyncSource source;
     final List<String> told = new CopyOnWriteArrayList<>();
     final List<Generation> copies = new CopyOnWriteArrayList<>();
-    private final EventLoopGroup loops = LinkOpener.loops("received", 1);
+    private final EventLoopGroup loops = ServerLinkOpener.loops("received", 1);
 
     Received(Deployment deployment, Supplier<@Nullable NodeAddress> nodes, Path folder, SpoolLimits limits) {
         this(
@@ -58,7 +58,7 @@ public final class Received implements AutoCloseable, SourceListener {
             SpoolLimits limits,
             SourceSettings settings) {
         spool = Spool.open(folder, limits);
-        source = new PsyncSource(new LinkOpener(deployment), loops.next(), nodes::get, spool, settings, this);
+        source = new PsyncSource(new ServerLinkOpener(deployment), loops.next(), nodes::get, spool, settings, this);
         source.start();
     }
 
@@ -174,7 +174,7 @@ public final class Received implements AutoCloseable, SourceListener {
     private static long count(Unit unit, String... words) {
         long found = 0;
         for (int i = 0; i < unit.count(); i++) {
-            Words command = unit.command(i);
+            CommandWords command = unit.command(i);
             boolean same = command.count() >= words.length;
             for (int j = 0; same && j < words.length; j++) {
                 same = command.text(j).equalsIgnoreCase(words[j]);

@@ -7,7 +7,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalRedisException;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.command.Words;
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.topology.Deployment;
@@ -139,7 +139,7 @@ class SourceInDeploymentsIT {
                     LocalServer primary = servers.primary(slot);
                     try (Load load = new Load(deployment, primary)) {
                         for (int i = 0; i < 100; i++) {
-                            load.send(Words.of("SET", keyOf(slot), "v" + i));
+                            load.send(CommandWords.of("SET", keyOf(slot), "v" + i));
                         }
                         load.awaitAnswers();
                     }
@@ -224,7 +224,7 @@ class SourceInDeploymentsIT {
                 Received received = new Received(servers.uri(), servers.primary(), folder)) {
             LocalServer server = servers.primary();
             received.awaitTold("arrived", 1);
-            load.send(Words.of("INCR", "{k}counter"));
+            load.send(CommandWords.of("INCR", "{k}counter"));
             received.awaitCaughtUp(server);
             assertThat(load.call("WAIT", "1", "1500"))
                     .as("replicas that WAIT counts")
@@ -239,7 +239,7 @@ class SourceInDeploymentsIT {
                 assertThat(info).contains("role:master");
                 return info.contains("master_failover_state:no-failover");
             });
-            load.send(Words.of("INCR", "{k}counter"));
+            load.send(CommandWords.of("INCR", "{k}counter"));
             received.awaitCaughtUp(server);
             assertThat(received.told).hasSize(2);
         }

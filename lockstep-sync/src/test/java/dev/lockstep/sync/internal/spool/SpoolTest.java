@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import io.netty.buffer.Unpooled;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -245,7 +245,7 @@ class SpoolTest {
         try (Spool spool = Spool.open(folder, LIMITS)) {
             assertThat(spool.limit()).isEqualTo(100_000);
             assertThatThrownBy(() -> Spool.open(folder, LIMITS))
-                    .isInstanceOf(Obstacle.class)
+                    .isInstanceOf(OperatorNeededException.class)
                     .hasMessageContaining("in use by process " + pid);
             Process other = new ProcessBuilder(List.of(
                             Path.of(System.getProperty("java.home"), "bin", "java")
@@ -267,7 +267,7 @@ class SpoolTest {
     public static void main(String[] arguments) {
         try (Spool spool = Spool.open(Path.of(arguments[0]), LIMITS)) {
             System.out.println("It got " + spool);
-        } catch (Obstacle e) {
+        } catch (OperatorNeededException e) {
             System.out.println(e.getMessage());
             System.exit(3);
         }
@@ -278,7 +278,7 @@ class SpoolTest {
         Path file = folder.resolve("file");
         Files.writeString(file, "x");
         assertThatThrownBy(() -> Spool.open(file, LIMITS))
-                .isInstanceOf(Obstacle.class)
+                .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining(file.toString());
     }
 }

@@ -224,7 +224,8 @@ class StreamLogTest {
                 .isInstanceOf(IOException.class)
                 .hasMessageContaining("damaged at offset")
                 .hasMessageContaining("checksum");
-        assertThat(read(again, StreamSegment.startOf(files().get(2)), 1000)).isNotEmpty(); // the log can continue after it
+        assertThat(read(again, StreamSegment.startOf(files().get(2)), 1000))
+                .isNotEmpty(); // the log can continue after it
     }
 
     @Test

@@ -1,0 +1,144 @@
+package dev.lockstep.sync.internal.apply;
+
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
+import dev.lockstep.sync.internal.command.Resp;
+import dev.lockstep.sync.internal.outlet.TargetNode;
+import dev.lockstep.sync.internal.rdb.RdbString;
+import dev.lockstep.sync.internal.server.PassingErrors;
+import dev.lockstep.sync.internal.server.Reply;
+import io.netty.buffer.ByteBuf;
+import java.util.Arrays;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Commands of a snapshot's keys that go to one node together, and where in the snapshot each came from.
+ *
+ * <p>One thread fills it. It then receives the replies on the connection's event loop.
+ */
+final class SnapshotBatch implements Consumer<Reply> {
+
+    private static final int STRINGS_TOGETHER = 64;
+    private static final int STRING_BYTES = 32 << 10;
+    private static final byte[] MSET = ascii("MSET");
+
+    private final TargetNode to;
+    private final long from;
+    private long[] places = new long[64];
+    private int count;
+    private @Nullable ByteBuf bytes;
+    private final StringPairs strings = new StringPairs(STRING_BYTES);
+    private int slot;
+    private long firstGathered;
+
+    private int answered; // of the event loop
+    private volatile boolean done;
+
+    /**
+     * @param from the place of the first key
+     * @param room the initial size of the buffer in bytes
+     */
+    SnapshotBatch(TargetNode to, long from, int room) {
+        this.to = to;
+        this.from = from;
+        this.bytes = to.link().buffer(room);
+    }
+
+    long from() {
+        return from;
+    }
+
+    /** How many replies there will be. */
+    int count() {
+        return count;
+    }
+
+    int size() {
+        return bytes().readableBytes() + strings.bytes();
+    }
+
+    /** Where the next command is to be written. */
+    ByteBuf command(long place) {
+        endStrings();
+        begin(place);
+        return bytes();
+    }
+
+    private void begin(long place) {
+        if (count == places.length) {
+            places = Arrays.copyOf(places, 2 * count);
+        }
+        places[count++] = place;
+    }
+
+    /** Adds a string to the MSET of its slot. */
+    void string(long place, int itsSlot, RdbString key, RdbString value) {
+        if (itsSlot != slot) {
+            endStrings();
+        }
+        if (strings.count() == 0) {
+            firstGathered = place;
+            slot = itsSlot;
+        }
+        strings.add(key, value);
+        if (strings.count() == STRINGS_TOGETHER || strings.bytes() >= STRING_BYTES) {
+            endStrings();
+        }
+    }
+
+    private void endStrings() {
+        if (strings.count() > 0) {
+            begin(firstGathered);
+            Resp.header(bytes(), '*', 1 + 2L * strings.count());
+            Resp.bulk(bytes(), MSET);
+            strings.moveTo(bytes());
+        }
+    }
+
+    /** Hands over the bytes written since the last call. The caller sends them. */
+    ByteBuf part() {
+        endStrings();
+        ByteBuf part = bytes();
+        bytes = null;
+        return part;
+    }
+
+    /** A buffer for the rest of a command of which parts were handed over. */
+    ByteBuf rest(int room) {
+        bytes = to.link().buffer(room);
+        return bytes;
+    }
+
+    private ByteBuf bytes() {
+        if (bytes == null) {
+            throw new IllegalStateException("This batch has been handed over");
+        }
+        return bytes;
+    }
+
+    /** Releases the unsent bytes. Nothing may be written afterwards. */
+    void discard() {
+        if (bytes != null) {
+            bytes.release();
+            bytes = null;
+        }
+    }
+
+    @Override
+    public void accept(Reply reply) {
+        if (reply instanceof Reply.Failure failure) {
+            to.fail(new TargetNode.Trouble(
+                    to.link().node() + " answered: " + failure.text(),
+                    !PassingErrors.isPassing(failure),
+                    places[answered]));
+        }
+        if (++answered == count) {
+            done = true;
+        }
+    }
+
+    boolean isDone() {
+        return done;
+    }
+}

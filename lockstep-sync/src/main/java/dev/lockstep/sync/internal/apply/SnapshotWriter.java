@@ -1,0 +1,179 @@
+package dev.lockstep.sync.internal.apply;
+
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
+import dev.lockstep.sync.internal.command.Resp;
+import dev.lockstep.sync.internal.outlet.TargetNode;
+import dev.lockstep.sync.internal.rdb.CutValue;
+import dev.lockstep.sync.internal.rdb.RdbString;
+import dev.lockstep.sync.internal.rdb.RestorePayload;
+import dev.lockstep.sync.internal.rdb.RestoreStamp;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import io.netty.buffer.ByteBuf;
+import java.io.IOException;
+import java.util.ArrayDeque;
+import org.jspecify.annotations.Nullable;
+
+/** Batches and sends a snapshot's keys to one node, and tracks the replies. Confined to one thread. */
+final class SnapshotWriter {
+    /* Consecutive plain strings of one slot go into one MSET. Without slots that costs a server half as much as RESTORE. A value
+     * that does not fit into memory is streamed into one RESTORE as it is read. */
+
+    private static final int BATCH_BYTES = 256 << 10;
+    private static final int CHUNK_BYTES = 256 << 10;
+    private static final int PLAIN_BYTES = 16 << 10;
+
+    private static final byte[] RESTORE = ascii("RESTORE");
+    private static final byte[] REPLACE = ascii("REPLACE");
+    private static final byte[] SELECT = ascii("SELECT");
+    private static final byte[] RESTORE_HEAD = ascii("*5\r\n$7\r\nRESTORE\r\n");
+    private static final byte[] RESTORE_HEAD_WITH_TIME = ascii("*6\r\n$7\r\nRESTORE\r\n");
+    private static final byte[] NO_TIME = ascii("$1\r\n0\r\n");
+    private static final byte[] RESTORE_TAIL = ascii("\r\n$7\r\nREPLACE\r\n");
+    private static final byte[] RESTORE_TAIL_WITH_TIME = ascii("\r\n$7\r\nREPLACE\r\n$6\r\nABSTTL\r\n");
+
+    private final TargetNode primary;
+    private final ArrayDeque<SnapshotBatch> sent = new ArrayDeque<>();
+    private @Nullable SnapshotBatch gathering;
+    private int selected;
+
+    SnapshotWriter(TargetNode primary) {
+        this.primary = primary;
+    }
+
+    TargetNode primary() {
+        return primary;
+    }
+
+    /**
+     * Sets a key, whatever it was before.
+     *
+     * @param slot of the key; 0 if the target has none
+     * @param expireAt milliseconds since 1970; negative if it does not expire
+     */
+    void key(int database, int slot, RdbString key, CutValue value, RestoreStamp stamp, long expireAt)
+            throws IOException, InterruptedException, RetryLaterException {
+        primary.take(1);
+        select(value.from(), database);
+        RdbString plain = expireAt < 0 ? value.plain(PLAIN_BYTES) : null;
+        if (plain != null) {
+            gathered(value.from()).string(value.from(), slot, key, plain);
+        } else {
+            restore(key, value, stamp, expireAt);
+        }
+        if (gathering != null && gathering.size() >= BATCH_BYTES) {
+            flush();
+        }
+    }
+
+    private void restore(RdbString key, CutValue value, RestoreStamp stamp, long expireAt)
+            throws IOException, InterruptedException, RetryLaterException {
+        boolean atHand = value.atHand(stamp);
+        if (!atHand) {
+            flush(); // so that the parts of this command come together
+        }
+        SnapshotBatch batch = gathered(value.from());
+        ByteBuf out = batch.command(value.from());
+        out.writeBytes(expireAt < 0 ? RESTORE_HEAD : RESTORE_HEAD_WITH_TIME);
+        Resp.bulk(out, key.data(), key.from(), key.length());
+        if (expireAt < 0) {
+            out.writeBytes(NO_TIME);
+        } else {
+            Resp.bulk(out, expireAt);
+        }
+        Resp.header(out, '$', value.payloadLength(stamp));
+        if (atHand) {
+            value.writePayload(out, stamp);
+        } else {
+            primary.send(batch.part(), 0, none -> {});
+            stream(value.payload(stamp));
+            out = batch.rest(BATCH_BYTES);
+        }
+        out.writeBytes(expireAt < 0 ? RESTORE_TAIL : RESTORE_TAIL_WITH_TIME);
+        if (!atHand) {
+            flush(); // other commands may use this connection as soon as the next key has been read
+        }
+    }
+
+    private void stream(RestorePayload payload) throws IOException, InterruptedException, RetryLaterException {
+        boolean more = true;
+        while (more) {
+            ByteBuf chunk = primary.link().buffer(CHUNK_BYTES + RestorePayload.FOOTER + 1);
+            boolean read = false;
+            try {
+                more = payload.writeChunk(chunk, CHUNK_BYTES);
+                read = true;
+            } finally {
+                if (!read) {
+                    chunk.release();
+                }
+            }
+            primary.send(chunk, 0, none -> {});
+        }
+    }
+
+    /** Restores function libraries. */
+    void functions(CutValue value, RestoreStamp stamp) throws IOException {
+        ByteBuf out = gathered(value.from()).command(value.from());
+        Resp.header(out, '*', 4);
+        Resp.bulk(out, ascii("FUNCTION"));
+        Resp.bulk(out, RESTORE);
+        Resp.header(out, '$', value.payloadLength(stamp));
+        value.writePayload(out, stamp);
+        Resp.end(out);
+        Resp.bulk(out, REPLACE);
+    }
+
+    private SnapshotBatch gathered(long place) {
+        SnapshotBatch batch = gathering;
+        if (batch == null) {
+            batch = new SnapshotBatch(primary, place, BATCH_BYTES + (BATCH_BYTES >> 1));
+            gathering = batch;
+        }
+        return batch;
+    }
+
+    private void select(long place, int database) {
+        if (selected != database) {
+            selected = database;
+            ByteBuf out = gathered(place).command(place);
+            Resp.header(out, '*', 2);
+            Resp.bulk(out, SELECT);
+            Resp.bulk(out, database);
+        }
+    }
+
+    private void flush() throws RetryLaterException, InterruptedException {
+        SnapshotBatch batch = gathering;
+        if (batch != null) {
+            gathering = null;
+            ByteBuf part = batch.part();
+            batch.discard();
+            sent.add(batch);
+            primary.send(part, batch.count(), batch);
+        }
+    }
+
+    /** Sends all, selects database 0 again, and waits until everything has been answered. */
+    void end(long place) throws RetryLaterException, InterruptedException {
+        select(place, 0);
+        flush();
+        primary.drain();
+    }
+
+    /** Releases the unsent bytes. */
+    void discard() {
+        if (gathering != null) {
+            gathering.discard();
+        }
+    }
+
+    /** The position in the snapshot before which all commands are answered; {@code place} if none is outstanding. */
+    long answered(long place) {
+        while (!sent.isEmpty() && sent.peek().isDone()) {
+            sent.remove();
+        }
+        SnapshotBatch first = sent.isEmpty() ? gathering : sent.peek();
+        return first == null ? place : Math.min(place, first.from());
+    }
+}

@@ -1,0 +1,40 @@
+package dev.lockstep.sync.internal.command;
+
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
+import java.util.ArrayList;
+import java.util.List;
+
+/** Builds a command word by word. */
+final class CommandBuilder {
+    private final List<byte[]> words = new ArrayList<>();
+
+    CommandBuilder(String name) {
+        add(name);
+    }
+
+    CommandBuilder add(String word) {
+        words.add(ascii(word));
+        return this;
+    }
+
+    CommandBuilder add(long number) {
+        return add(Long.toString(number));
+    }
+
+    CommandBuilder add(CommandWords from, int place) {
+        words.add(from.bytes(place));
+        return this;
+    }
+
+    CommandBuilder rest(CommandWords from, int place) {
+        for (int i = place; i < from.count(); i++) {
+            add(from, i);
+        }
+        return this;
+    }
+
+    CommandWords words() {
+        return CommandWords.of(words.toArray(byte[][]::new));
+    }
+}

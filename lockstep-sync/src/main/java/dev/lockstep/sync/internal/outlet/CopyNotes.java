@@ -1,0 +1,61 @@
+package dev.lockstep.sync.internal.outlet;
+
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.server.Replies;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import org.jspecify.annotations.Nullable;
+
+/** Keeps facts about a copy in the target, where older releases do not look. Confined to one thread. */
+public final class CopyNotes {
+    /* Every release reads the hash of a slot only by the names of its fields, and removes it at a cut-over. */
+
+    static final String KEY = OwnKeys.checkpoints(0);
+
+    public enum Note {
+        /** Of a shard: it has been live, when its primary had this run id. */
+        LIVE(true),
+        /** Of a shard: how many keys each server of the target had evicted when its full copy began. */
+        EVICTED(true),
+        /** How the user had named the source when a shard was live. */
+        SOURCE(false),
+        /** The number and the server of a shard that has lost its data, until the user accepts that or the shard is live. */
+        LOST(false);
+
+        private final boolean ofShard;
+
+        Note(boolean ofShard) {
+            this.ofShard = ofShard;
+        }
+    }
+
+    private final Replies records;
+    private final int lane;
+
+    /** For the notes of the whole copy. */
+    public CopyNotes(TargetStore store) {
+        this(store, 0);
+    }
+
+    /** For the notes of the whole copy and of one source shard. */
+    public CopyNotes(TargetStore store, int lane) {
+        this.records = store.records();
+        this.lane = lane;
+    }
+
+    public @Nullable String read(Note note) throws RetryLaterException, InterruptedException {
+        return Replies.text(records.ask(CommandWords.of("HGET", KEY, field(note))));
+    }
+
+    public void write(Note note, String text) throws RetryLaterException, InterruptedException {
+        records.ask(CommandWords.of("HSET", KEY, field(note), text));
+    }
+
+    public void remove(Note note) throws RetryLaterException, InterruptedException {
+        records.ask(CommandWords.of("HDEL", KEY, field(note)));
+    }
+
+    private String field(Note note) {
+        return note.ofShard ? TargetStore.field(lane) + ":" + note : note.name();
+    }
+}

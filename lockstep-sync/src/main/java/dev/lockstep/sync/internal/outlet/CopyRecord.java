@@ -1,0 +1,91 @@
+package dev.lockstep.sync.internal.outlet;
+
+import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.server.Replies;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The record that a deployment keeps of the copy that is made into it. Immutable.
+ *
+ * @param lanes the records of the source shards
+ * @param selection what is copied; null if not recorded, which for an existing copy means everything
+ * @param source null if not recorded, as in format 1
+ * @param isBegun whether the copy has written data; if not, the target's keys are not the copy's
+ */
+public record CopyRecord(
+        List<ShardRecord> lanes,
+        @Nullable String selection,
+        @Nullable DeploymentIdentity source,
+        boolean isBegun) {
+
+    public static final CopyRecord NOTHING = new CopyRecord(List.of(), null, null, false);
+
+    /**
+     * Fields of {@link OwnKeys#RECORDS}, beside one for each source shard, which is named by its number. Add no more: released
+     * versions stop at a field that they do not know. {@link CopyNotes} has room.
+     */
+    static final String SELECTION = "selection";
+
+    static final String SOURCE = "source";
+    static final String BEGUN = "begun";
+    static final String FORMAT = "format";
+    /** Format 1 had only the selection beside the source shards. */
+    static final int LATEST = 2;
+
+    public CopyRecord {
+        lanes = List.copyOf(lanes);
+    }
+
+    /** Whether one of these histories is that of a source shard. */
+    public boolean continues(Set<String> histories) {
+        return lanes.stream().anyMatch(lane -> histories.contains(lane.history()));
+    }
+
+    /**
+     * Reads the reply to {@code HGETALL} of {@link OwnKeys#RECORDS}.
+     *
+     * @throws OperatorNeededException if it is of a later format, or cannot be read
+     */
+    public static CopyRecord of(Reply told) {
+        List<ShardRecord> lanes = new ArrayList<>();
+        String selection = null;
+        DeploymentIdentity source = null;
+        int format = 1;
+        boolean begun = false;
+        List<Reply> words = Replies.elements(told);
+        for (int i = 0; i + 1 < words.size(); i += 2) {
+            String field = String.valueOf(Replies.text(words.get(i)));
+            String value = String.valueOf(Replies.text(words.get(i + 1)));
+            try {
+                switch (field) {
+                    case SELECTION -> selection = value;
+                    case SOURCE -> source = DeploymentIdentity.parse(value);
+                    case BEGUN -> begun = true;
+                    case FORMAT -> format = known(Integer.parseInt(value));
+                    default -> lanes.add(ShardRecord.parse(Integer.parseInt(field), value));
+                }
+            } catch (IllegalArgumentException e) {
+                throw new OperatorNeededException(
+                        "The target's records of a copy say " + field + "=\"" + value
+                                + "\", which cannot be read. Delete the keys that begin with " + OwnKeys.PREFIX
+                                + " for a new full copy",
+                        e);
+            }
+        }
+        return new CopyRecord(
+                lanes, selection, source, begun || !lanes.isEmpty() || (format == 1 && selection != null));
+    }
+
+    private static int known(int format) {
+        if (format > LATEST) {
+            throw new OperatorNeededException("The target's records of a copy have format " + format
+                    + "; this version knows up to " + LATEST + ". Continue with the newer version that wrote them");
+        }
+        return format;
+    }
+}

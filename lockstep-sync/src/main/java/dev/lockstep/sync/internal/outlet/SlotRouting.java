@@ -1,0 +1,12 @@
+package dev.lockstep.sync.internal.outlet;
+
+/** Maps each slot of the target to its connection. */
+public interface SlotRouting {
+
+    /** Whether keys of different slots must not come in one command, and there is one database only. */
+    boolean isSharded();
+
+    TargetNode of(int slot);
+
+    Iterable<TargetNode> all();
+}

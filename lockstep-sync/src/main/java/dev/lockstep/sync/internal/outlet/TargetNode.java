@@ -1,0 +1,222 @@
+package dev.lockstep.sync.internal.outlet;
+
+import dev.lockstep.sync.internal.server.Replies;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerLink;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.NodeAddress;
+import io.netty.buffer.ByteBuf;
+import java.time.Duration;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.Condition;
+import java.util.concurrent.locks.ReentrantLock;
+import java.util.function.BooleanSupplier;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One source shard's connection to one node of the target. It sends requests in order, and bounds the unanswered bytes.
+ *
+ * <p>One thread writes and waits; replies come on the connection's event loop.
+ */
+public final class TargetNode implements ServerLink.Listener, AutoCloseable {
+
+    private final NodeAddress node;
+    private final long mostBytes;
+    private final LongSupplier clock;
+    private final Duration patience;
+    private final Throttle throttle;
+    private final ReentrantLock lock = new ReentrantLock();
+    private final Condition changed = lock.newCondition();
+    private @Nullable ServerLink link;
+
+    // Guarded by the lock.
+    private long unanswered;
+    private long answeredAt;
+    private @Nullable Trouble trouble;
+
+    /**
+     * A failure of the connection, or an error reply.
+     *
+     * @param fatal whether a retry would fail too
+     * @param place of the refused item in the snapshot or stream; -1 if unknown
+     */
+    public record Trouble(String why, boolean fatal, long place) {}
+
+    /**
+     * @param mostBytes how many bytes may be unanswered before a send waits
+     * @param clock monotonic nanoseconds
+     * @param patience how long an answer is waited for
+     */
+    public TargetNode(NodeAddress node, long mostBytes, LongSupplier clock, Duration patience, Throttle throttle) {
+        this.throttle = throttle;
+        this.node = node;
+        this.mostBytes = mostBytes;
+        this.clock = clock;
+        this.patience = patience;
+    }
+
+    /** To be called once, before anything is written. */
+    public void use(ServerLink made) {
+        link = made;
+    }
+
+    public NodeAddress node() {
+        return node;
+    }
+
+    public Replies replies() {
+        return new Replies(link(), patience);
+    }
+
+    public ServerLink link() {
+        if (link == null) {
+            throw new IllegalStateException("No connection was made");
+        }
+        return link;
+    }
+
+    /**
+     * Sends requests, once there is room for them. Their buffer is released, whatever happens.
+     *
+     * @param replies how many replies to expect; 0 if the last request is not complete yet
+     * @param receiver of the replies, on the event loop
+     */
+    public void send(ByteBuf requests, int replies, Consumer<Reply> receiver)
+            throws RetryLaterException, InterruptedException {
+        send(requests, replies, receiver, true);
+    }
+
+    /** @param throttled whether the bytes count for the rate */
+    void send(ByteBuf requests, int replies, Consumer<Reply> receiver, boolean throttled)
+            throws RetryLaterException, InterruptedException {
+        int bytes = requests.readableBytes();
+        boolean sent = false;
+        try {
+            if (throttled) {
+                throttle.bytes().take(bytes);
+            }
+            await(() -> unanswered < mostBytes && link().isWritable());
+            lock.lock();
+            try {
+                answeredAt = unanswered == 0 ? clock.getAsLong() : answeredAt;
+                unanswered += replies == 0 ? 0 : bytes;
+            } finally {
+                lock.unlock();
+            }
+            sent = true;
+        } finally {
+            if (!sent) {
+                requests.release();
+            }
+        }
+        int[] left = {replies};
+        link().send(requests, replies, reply -> {
+            receiver.accept(reply);
+            if (--left[0] == 0) {
+                answered(bytes);
+            }
+        });
+    }
+
+    /** Waits until so many keys or commands more may be sent. */
+    public void take(int keys) throws InterruptedException {
+        throttle.keys().take(keys);
+    }
+
+    private void answered(int bytes) {
+        lock.lock();
+        try {
+            unanswered -= bytes;
+            answeredAt = clock.getAsLong();
+            changed.signalAll();
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    /** Waits until all that was sent has been answered. */
+    public void drain() throws RetryLaterException, InterruptedException {
+        await(() -> unanswered == 0);
+    }
+
+    /** Throws the recorded failure, or the timeout of a node that does not answer. */
+    public void check() throws RetryLaterException {
+        lock.lock();
+        try {
+            throwTrouble();
+            if (unanswered > 0) {
+                throwIfSilent(answeredAt);
+            }
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    /** Records a failure, which the next write or wait throws. Only the first one counts. */
+    public void fail(Trouble told) {
+        lock.lock();
+        try {
+            if (trouble == null) {
+                trouble = told;
+            }
+            changed.signalAll();
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    @Override
+    public void writable() {
+        lock.lock();
+        try {
+            changed.signalAll();
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    @Override
+    public void lost(String why) {
+        fail(new Trouble("the connection to " + node + " was lost: " + why, false, -1));
+    }
+
+    private void await(BooleanSupplier condition) throws RetryLaterException, InterruptedException {
+        lock.lockInterruptibly();
+        try {
+            throwTrouble();
+            long since = clock.getAsLong();
+            while (!condition.getAsBoolean()) {
+                changed.await(1, TimeUnit.SECONDS);
+                throwTrouble();
+                throwIfSilent(Math.max(since, answeredAt));
+            }
+        } finally {
+            lock.unlock();
+        }
+    }
+
+    /** A frozen server or a broken network does not close the connection. */
+    private void throwIfSilent(long since) throws RetryLaterException {
+        if (clock.getAsLong() - since > patience.toNanos()) {
+            throw new RetryLaterException(node + " has not answered for " + patience.toMillis() + " ms");
+        }
+    }
+
+    private void throwTrouble() throws RetryLaterException {
+        if (trouble != null && !trouble.fatal()) {
+            throw new RetryLaterException(trouble.why());
+        }
+        if (trouble != null) {
+            throw new TargetRefusedException(trouble);
+        }
+    }
+
+    @Override
+    public void close() {
+        if (link != null) {
+            link.close();
+        }
+    }
+}

@@ -1,0 +1,151 @@
+package dev.lockstep.sync.internal.outlet;
+
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.server.Replies;
+import dev.lockstep.sync.internal.server.ServerLink;
+import dev.lockstep.sync.internal.server.ServerLinkOpener;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.NodeAddress;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+
+/**
+ * One source shard's connections to all primaries of the target. The first failure or change of topology ends them all. Confined to
+ * one thread.
+ */
+public final class TargetNodes implements SlotRouting, AutoCloseable {
+
+    private final TargetTopology target;
+    private final boolean sharded;
+    private final List<NodeAddress> owners;
+    private final Map<NodeAddress, TargetNode> byNode = new HashMap<>();
+    private final TargetNode[] bySlot;
+    private final TargetNode records;
+
+    private TargetNodes(TargetTopology target, CopyContext context) throws RetryLaterException {
+        this.target = target;
+        this.sharded = target.isSharded();
+        this.owners = target.owners();
+        this.records = context.unconnected(owners.get(0));
+        for (NodeAddress owner : owners) {
+            byNode.computeIfAbsent(owner, context::unconnected);
+        }
+        this.bySlot = owners.stream().map(byNode::get).toArray(TargetNode[]::new);
+    }
+
+    /** Connects to all primaries as the target's owner, and kills the connections of former owners. */
+    static TargetNodes open(CopyContext context) throws RetryLaterException, InterruptedException {
+        TargetNodes primaries = new TargetNodes(context.target(), context);
+        List<TargetNode> every = new ArrayList<>(primaries.byNode.values());
+        every.add(primaries.records);
+        boolean made = false;
+        try {
+            connect(every, context, context.ownership().connectionName());
+            // A Valkey in import mode expires no keys for a client that sends this. Other servers refuse it.
+            every.forEach(primary -> primary.link().call(CommandWords.of("CLIENT", "IMPORT-SOURCE", "ON")));
+            Replies records = primaries.records.replies();
+            context.ownership().renew(records); // only the owner may kill connections
+            for (TargetNode primary : primaries.all()) {
+                context.ownership().expelOthers(primary.replies());
+            }
+            context.ownership().renew(records); // after all connections have their names
+            made = true;
+            return primaries;
+        } finally {
+            if (!made) {
+                primaries.close();
+            }
+        }
+    }
+
+    /** A single connection that carries no copied data. */
+    static TargetNode open(NodeAddress node, CopyContext context) throws RetryLaterException, InterruptedException {
+        TargetNode primary = context.unconnected(node);
+        connect(List.of(primary), context, "lockstep-keeper");
+        return primary;
+    }
+
+    private static void connect(List<TargetNode> primaries, CopyContext context, String name)
+            throws RetryLaterException, InterruptedException {
+        List<CompletableFuture<ServerLink>> links =
+                primaries.stream().map(primary -> context.open(primary, name)).toList();
+        boolean made = false;
+        try {
+            for (int i = 0; i < links.size(); i++) {
+                ServerLink link = opened(primaries.get(i).node(), links.get(i), context);
+                link.useExpiries(context.expiries());
+                primaries.get(i).use(link);
+            }
+            made = true;
+        } finally {
+            if (!made) {
+                links.forEach(link -> link.thenAccept(ServerLink::close));
+            }
+        }
+    }
+
+    private static ServerLink opened(NodeAddress node, CompletableFuture<ServerLink> link, CopyContext context)
+            throws RetryLaterException, InterruptedException {
+        try {
+            return ServerLinkOpener.await(link, node, context.patience());
+        } catch (RetryLaterException e) {
+            if (link.isCompletedExceptionally()) {
+                context.target().suspect(node, String.valueOf(e.getMessage()));
+            }
+            throw e;
+        }
+    }
+
+    @Override
+    public boolean isSharded() {
+        return sharded;
+    }
+
+    @Override
+    public TargetNode of(int slot) {
+        return bySlot[sharded ? slot : 0];
+    }
+
+    public boolean owns(TargetNode primary, int slot) {
+        return of(slot) == primary;
+    }
+
+    @Override
+    public List<TargetNode> all() {
+        return new ArrayList<>(byNode.values());
+    }
+
+    public List<Replies> replies() {
+        return byNode.values().stream().map(TargetNode::replies).toList();
+    }
+
+    /** The connection for the copy's records: to the owner of slot 0, always in database 0. */
+    public TargetNode records() {
+        return records;
+    }
+
+    /** Any slot that this node owns. */
+    int slotOf(TargetNode primary) {
+        return sharded ? owners.indexOf(primary.node()) : 0;
+    }
+
+    /** @throws RetryLaterException if a connection has failed, or a shard has another primary now */
+    public void check() throws RetryLaterException {
+        records.check();
+        for (TargetNode primary : byNode.values()) {
+            primary.check();
+            if (!target.isPrimary(primary.node())) {
+                throw new RetryLaterException(primary.node() + " is not a primary of the target any more");
+            }
+        }
+    }
+
+    @Override
+    public void close() {
+        records.close();
+        byNode.values().forEach(TargetNode::close);
+    }
+}

@@ -1,0 +1,331 @@
+package dev.lockstep.sync.internal.server;
+
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.NodeAddress;
+import io.netty.buffer.ByteBuf;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelHandler;
+import io.netty.channel.ChannelHandlerContext;
+import io.netty.channel.ChannelInboundHandlerAdapter;
+import io.netty.channel.EventLoop;
+import io.netty.handler.ssl.SslHandler;
+import io.netty.handler.ssl.SslHandshakeCompletionEvent;
+import io.netty.util.ReferenceCountUtil;
+import java.util.ArrayDeque;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One connection to one data node. It never reconnects.
+ *
+ * <p>Any thread may send, and each thread's requests keep their order. Replies and calls of the {@link Listener} arrive on the
+ * connection's event loop, which must not be blocked.
+ */
+public final class ServerLink {
+    /* Each write is a batch of requests whose replies go to one receiver, so a batch costs one entry in the queue. A command such
+     * as PSYNC ends that: from its reply on, all input is one stream of bytes.
+     *
+     * The loss of the connection is reported once, after the last reply. The server may or may not have executed the unanswered
+     * requests; their sender knows which they were. */
+
+    /** How long a string in a reply may be. Replies are small, except DUMP and values that a comparison reads. */
+    private static final int MAX_BULK = 1 << 30;
+
+    /** Receives the events of a connection, on its event loop. */
+    public interface Listener {
+        /** The outgoing buffer has drained, after {@link #isWritable} was false. */
+        default void writable() {}
+
+        /** The connection is closed. Called once. */
+        void lost(String why);
+    }
+
+    private final Channel channel;
+    private final NodeAddress node;
+    private volatile ExpiryTimes expiries = ExpiryTimes.ABSOLUTE;
+    private final Listener listener;
+    private final EventLoop loop;
+
+    // Confined to the event loop.
+    private final ReplyDecoder decoder = new ReplyDecoder(MAX_BULK);
+    private final ArrayDeque<Expected> expected = new ArrayDeque<>();
+    /** The futures of {@link #call} that wait for their replies. */
+    private final ArrayDeque<CompletableFuture<Reply>> pending = new ArrayDeque<>();
+
+    private @Nullable Runnable ready;
+    private @Nullable Consumer<ByteBuf> raw;
+    private @Nullable String trouble;
+    private volatile boolean lost;
+
+    /** Outstanding replies, and their receiver. */
+    private static final class Expected {
+        final Consumer<Reply> receiver;
+        int missing;
+        /** Receives all further bytes once this entry is first in the queue; null if replies are expected. */
+        final @Nullable Consumer<ByteBuf> raw;
+
+        Expected(Consumer<Reply> receiver, int missing, @Nullable Consumer<ByteBuf> raw) {
+            this.receiver = receiver;
+            this.missing = missing;
+            this.raw = raw;
+        }
+    }
+
+    ServerLink(Channel channel, NodeAddress node, Listener listener) {
+        this.channel = channel;
+        this.node = node;
+        this.listener = listener;
+        this.loop = channel.eventLoop();
+    }
+
+    public NodeAddress node() {
+        return node;
+    }
+
+    /** How the server reports expiry times; as Redis 7.0 does unless {@link #useExpiries} was called. */
+    ExpiryTimes expiries() {
+        return expiries;
+    }
+
+    public void useExpiries(ExpiryTimes how) {
+        expiries = how;
+    }
+
+    /** Whether the outgoing buffer has room. If not, {@link Listener#writable} is called when it has. */
+    public boolean isWritable() {
+        return channel.isWritable();
+    }
+
+    public boolean isLost() {
+        return lost;
+    }
+
+    /** A buffer to write requests into, for {@link #send}. */
+    public ByteBuf buffer(int bytes) {
+        return channel.alloc().directBuffer(bytes);
+    }
+
+    /** Sends one command. The future completes on the event loop with the reply, which may be an error, or fails with the loss. */
+    public CompletableFuture<Reply> call(CommandWords command) {
+        CompletableFuture<Reply> result = new CompletableFuture<>();
+        run(() -> {
+            if (lost) {
+                result.completeExceptionally(unanswered());
+            } else {
+                pending.add(result);
+                ask(command, reply -> {
+                    pending.remove();
+                    result.complete(reply);
+                });
+            }
+        });
+        if (loop.isShuttingDown()) {
+            result.completeExceptionally(unanswered());
+        }
+        return result;
+    }
+
+    /** As {@link #call}; after the loss the receiver is not called any more. */
+    public void ask(CommandWords command, Consumer<Reply> receiver) {
+        send(encoded(command), 1, receiver);
+    }
+
+    /**
+     * Sends requests, as they are. Their buffer is released, whatever happens.
+     *
+     * @param replies how many replies the server will give to them, 0 for none
+     * @param receiver gets them in order, on the event loop; none after the loss
+     */
+    public void send(ByteBuf requests, int replies, Consumer<Reply> receiver) {
+        write(requests, replies == 0 ? null : new Expected(receiver, replies, null));
+    }
+
+    /**
+     * Sends a command such as PSYNC. Once all earlier requests are answered, {@code receiver} gets all input, on the event loop.
+     * Each buffer is released when the receiver returns. Commands can still be sent, but get no replies.
+     */
+    public void stream(CommandWords command, Consumer<ByteBuf> receiver) {
+        write(encoded(command), new Expected(reply -> {}, 1, receiver));
+    }
+
+    /** Closes the connection, which also calls {@link Listener#lost}. */
+    public void close() {
+        channel.close();
+    }
+
+    /** Runs an action on the event loop, at once if called there. Drops it if the loop has been shut down. */
+    void run(Runnable action) {
+        if (loop.inEventLoop()) {
+            action.run();
+            return;
+        }
+        try {
+            loop.execute(action);
+        } catch (RejectedExecutionException shutDown) {
+            lost = true;
+        }
+    }
+
+    private ByteBuf encoded(CommandWords command) {
+        ByteBuf request = channel.alloc().directBuffer(128);
+        command.writeTo(request);
+        return request;
+    }
+
+    private void write(ByteBuf requests, @Nullable Expected replies) {
+        if (loop.inEventLoop()) {
+            writeNow(requests, replies);
+            return;
+        }
+        try {
+            loop.execute(() -> writeNow(requests, replies));
+        } catch (RejectedExecutionException shutDown) {
+            lost = true;
+            requests.release();
+        }
+    }
+
+    private void writeNow(ByteBuf requests, @Nullable Expected replies) {
+        if (lost) {
+            requests.release();
+            return;
+        }
+        if (replies != null) {
+            expected.add(replies);
+        }
+        channel.writeAndFlush(requests);
+    }
+
+    /** Runs {@code then} once the connection and its TLS handshake are complete. Must be called before that. */
+    void whenReady(Runnable then) {
+        ready = then;
+    }
+
+    private void ready() {
+        Runnable then = ready;
+        ready = null;
+        if (then != null) {
+            then.run();
+        }
+    }
+
+    private void arrived(ByteBuf bytes) {
+        try {
+            while (bytes.isReadable() && !lost) {
+                if (raw != null) {
+                    raw.accept(bytes);
+                    bytes.skipBytes(bytes.readableBytes());
+                } else if (!reply(bytes)) {
+                    return;
+                }
+            }
+        } catch (RuntimeException e) {
+            broken(e.getMessage() == null ? e.toString() : e.getMessage());
+        }
+    }
+
+    private boolean reply(ByteBuf bytes) {
+        Expected first = expected.peek();
+        if (first != null && first.raw != null) {
+            raw = first.raw;
+            return true;
+        }
+        Reply reply = decoder.next(bytes);
+        if (reply == null) {
+            return false;
+        }
+        if (first == null) {
+            broken("it sent a reply without a request");
+            return false;
+        }
+        if (--first.missing == 0) {
+            expected.remove();
+        }
+        first.receiver.accept(reply);
+        return true;
+    }
+
+    /** Closes the connection, and keeps the reason for the listener. */
+    void broken(String why) {
+        if (trouble == null) {
+            trouble = why;
+        }
+        channel.close();
+    }
+
+    private void gone() {
+        if (lost) {
+            return;
+        }
+        lost = true;
+        expected.clear();
+        CompletableFuture<Reply> call;
+        while ((call = pending.poll()) != null) {
+            call.completeExceptionally(unanswered());
+        }
+        listener.lost(reason());
+    }
+
+    private String reason() {
+        return trouble == null ? "the connection was closed" : trouble;
+    }
+
+    private OperatorNeededException unanswered() {
+        return new OperatorNeededException("No answer from " + node + ": " + reason());
+    }
+
+    ChannelHandler handler() {
+        return new Handler();
+    }
+
+    private final class Handler extends ChannelInboundHandlerAdapter {
+
+        @Override
+        public void channelActive(ChannelHandlerContext context) {
+            if (context.pipeline().get(SslHandler.class) == null) {
+                ready();
+            }
+        }
+
+        @Override
+        public void userEventTriggered(ChannelHandlerContext context, Object event) {
+            if (event instanceof SslHandshakeCompletionEvent handshake) {
+                if (handshake.isSuccess()) {
+                    ready();
+                } else {
+                    broken("TLS failed: " + RetryLaterException.causes(handshake.cause()));
+                }
+            }
+        }
+
+        @Override
+        public void channelRead(ChannelHandlerContext context, Object message) {
+            try {
+                arrived((ByteBuf) message);
+            } finally {
+                ReferenceCountUtil.release(message);
+            }
+        }
+
+        @Override
+        public void channelWritabilityChanged(ChannelHandlerContext context) {
+            if (channel.isWritable()) {
+                listener.writable();
+            }
+        }
+
+        @Override
+        public void exceptionCaught(ChannelHandlerContext context, Throwable cause) {
+            broken(RetryLaterException.causes(cause));
+        }
+
+        @Override
+        public void channelInactive(ChannelHandlerContext context) {
+            gone();
+        }
+    }
+}

@@ -1,0 +1,216 @@
+package dev.lockstep.sync.internal.server;
+
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Tls;
+import io.lettuce.core.RedisCredentials;
+import io.lettuce.core.SslVerifyMode;
+import io.netty.bootstrap.Bootstrap;
+import io.netty.channel.AdaptiveRecvByteBufAllocator;
+import io.netty.channel.Channel;
+import io.netty.channel.ChannelInitializer;
+import io.netty.channel.ChannelOption;
+import io.netty.channel.EventLoopGroup;
+import io.netty.channel.MultiThreadIoEventLoopGroup;
+import io.netty.channel.WriteBufferWaterMark;
+import io.netty.channel.nio.NioIoHandler;
+import io.netty.channel.socket.nio.NioSocketChannel;
+import io.netty.handler.ssl.SslContext;
+import io.netty.handler.ssl.SslContextBuilder;
+import io.netty.handler.ssl.SslHandler;
+import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
+import io.netty.util.concurrent.DefaultThreadFactory;
+import java.io.IOException;
+import java.security.GeneralSecurityException;
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/** Connects to the data nodes of one deployment, with its credentials, TLS settings and timeouts. Thread-safe. */
+public final class ServerLinkOpener {
+
+    private static final int LOW_WATER = 256 << 10;
+    private static final int HIGH_WATER = 1 << 20;
+    private static final int READ_BYTES = 1 << 20;
+
+    private final Deployment deployment;
+
+    public ServerLinkOpener(Deployment deployment) {
+        this.deployment = deployment;
+    }
+
+    /** Event loops on daemon threads of this name. */
+    public static EventLoopGroup loops(String name, int threads) {
+        return new MultiThreadIoEventLoopGroup(
+                threads, new DefaultThreadFactory(name, true), NioIoHandler.newFactory());
+    }
+
+    /** Made for each connection, as Lettuce does: certificates are renewed while a copy runs. */
+    private @Nullable SslContext ssl() {
+        Tls tls = deployment.tls();
+        if (tls == null) {
+            return null;
+        }
+        try {
+            SslContextBuilder builder = deployment
+                    .clientOptions()
+                    .getSslOptions()
+                    .createSslContextBuilder()
+                    .endpointIdentificationAlgorithm(tls.verifyPeer() == SslVerifyMode.FULL ? "HTTPS" : null);
+            if (tls.verifyPeer() == SslVerifyMode.NONE) {
+                builder.trustManager(InsecureTrustManagerFactory.INSTANCE);
+            }
+            return builder.build();
+        } catch (IOException | GeneralSecurityException | IllegalArgumentException e) {
+            throw new OperatorNeededException(
+                    "The certificates or the key for TLS cannot be used: " + RetryLaterException.causes(e), e);
+        }
+    }
+
+    /**
+     * Connects to a node. The future completes within {@link Deployment#connectTimeout} when the node accepts commands, or fails
+     * with an {@link OperatorNeededException}.
+     *
+     * @param loops from {@link #loops}, or one of them; the caller closes them
+     * @param name what {@code CLIENT LIST} shall show
+     * @param listener learns of the loss only if the connection was made
+     */
+    public CompletableFuture<ServerLink> open(
+            EventLoopGroup loops, NodeAddress node, String name, ServerLink.Listener listener) {
+        long millis = deployment.connectTimeout().toMillis();
+        Attempt attempt = new Attempt(node, listener);
+        SslContext ssl = ssl();
+        new Bootstrap()
+                .group(loops)
+                .channel(NioSocketChannel.class)
+                .option(ChannelOption.CONNECT_TIMEOUT_MILLIS, (int) Math.min(millis, Integer.MAX_VALUE))
+                .option(ChannelOption.TCP_NODELAY, true)
+                .option(ChannelOption.SO_KEEPALIVE, true)
+                .option(ChannelOption.WRITE_BUFFER_WATER_MARK, new WriteBufferWaterMark(LOW_WATER, HIGH_WATER))
+                .option(ChannelOption.RECVBUF_ALLOCATOR, new AdaptiveRecvByteBufAllocator(2048, 16 << 10, READ_BYTES))
+                .handler(new ChannelInitializer<>() {
+                    @Override
+                    protected void initChannel(Channel channel) {
+                        if (ssl != null) {
+                            SslHandler handler = ssl.newHandler(channel.alloc(), node.host(), node.port());
+                            handler.setHandshakeTimeoutMillis(millis);
+                            channel.pipeline().addLast(handler);
+                        }
+                        ServerLink link = new ServerLink(channel, node, attempt);
+                        channel.pipeline().addLast(link.handler());
+                        channel.eventLoop().schedule(() -> attempt.late(link, millis), millis, TimeUnit.MILLISECONDS);
+                        link.whenReady(() -> greet(link, name, attempt));
+                    }
+                })
+                .connect(node.host(), node.port())
+                .addListener(connected -> {
+                    if (!connected.isSuccess()) {
+                        attempt.failed(
+                                "no connection to " + node + ": " + RetryLaterException.causes(connected.cause()));
+                    }
+                });
+        return attempt.result;
+    }
+
+    /** @throws RetryLaterException if the connection fails, or is not made in time */
+    public static ServerLink await(CompletableFuture<ServerLink> link, NodeAddress node, Duration patience)
+            throws RetryLaterException, InterruptedException {
+        try {
+            return link.get(patience.toNanos(), TimeUnit.NANOSECONDS);
+        } catch (TimeoutException e) {
+            throw new RetryLaterException("no connection to " + node + " within " + patience.toMillis() + " ms");
+        } catch (ExecutionException e) {
+            throw RetryLaterException.of(e);
+        }
+    }
+
+    /** Logs in once the deployment's provider has supplied the credentials, which it may do on any thread. */
+    private void greet(ServerLink link, String name, Attempt attempt) {
+        var unused = deployment.resolveCredentials().whenComplete((told, failure) -> {
+            if (failure != null) {
+                attempt.refused(link, RetryLaterException.causes(failure));
+            } else {
+                link.run(() -> greet(link, name, attempt, told));
+            }
+        });
+    }
+
+    private static void greet(ServerLink link, String name, Attempt attempt, RedisCredentials credentials) {
+        if (credentials.hasPassword()) {
+            String user = credentials.hasUsername() ? credentials.getUsername() : "default";
+            link.ask(CommandWords.of("AUTH", user, String.valueOf(credentials.getPassword())), reply -> {
+                if (reply instanceof Reply.Failure failure) {
+                    attempt.refused(link, "it refuses user '" + user + "': " + failure.text());
+                }
+            });
+        }
+        Consumer<Reply> named = reply -> {
+            // A user without the right to name its connections may still use them; NOAUTH means that it may not.
+            if (reply instanceof Reply.Failure failure && failure.is("NOAUTH")) {
+                attempt.refused(link, "it asks for a password, and none is given: " + failure.text());
+            } else {
+                attempt.made(link);
+            }
+        };
+        link.ask(CommandWords.of("CLIENT", "SETNAME", name), named);
+    }
+
+    /** One attempt to connect. A loss of the connection fails the attempt until it has succeeded. Confined to one event loop. */
+    private static final class Attempt implements ServerLink.Listener {
+        final CompletableFuture<ServerLink> result = new CompletableFuture<>();
+        private final NodeAddress node;
+        private final ServerLink.Listener next;
+
+        Attempt(NodeAddress node, ServerLink.Listener next) {
+            this.node = node;
+            this.next = next;
+        }
+
+        void made(ServerLink link) {
+            if (!result.complete(link)) {
+                link.close();
+            }
+        }
+
+        void late(ServerLink link, long millis) {
+            if (!result.isDone()) {
+                refused(link, "no answer within " + millis + " ms (connectTimeout)");
+            }
+        }
+
+        void refused(ServerLink link, String why) {
+            failed("no use of " + node + ": " + why);
+            link.close();
+        }
+
+        void failed(String why) {
+            result.completeExceptionally(new OperatorNeededException(why));
+        }
+
+        @Override
+        public void writable() {
+            if (succeeded()) {
+                next.writable();
+            }
+        }
+
+        @Override
+        public void lost(String why) {
+            failed("no use of " + node + ": " + why);
+            if (succeeded()) {
+                next.lost(why);
+            }
+        }
+
+        private boolean succeeded() {
+            return result.isDone() && !result.isCompletedExceptionally();
+        }
+    }
+}

@@ -1,0 +1,36 @@
+package dev.lockstep.sync.internal.source;
+
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.rdb.RdbFormat;
+import dev.lockstep.topology.internal.InfoText;
+import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** Decides which REPLCONF commands precede PSYNC: a pure function. */
+final class ReplicaHandshake {
+    /* From 9.1 on, Valkey writes a snapshot in the old format unless the replica announces a newer version. That fails, again and
+     * again, if a hash has fields that expire. In a Redis Cluster sync must not announce a version: a replica that has one and
+     * acknowledges nothing, as sync does, blocks CLUSTER SETSLOT. But a replica without the capability "eof" gets the server's own
+     * file, in the server's own format. */
+
+    private static final Pattern MAJOR = Pattern.compile("(\\d+)\\.");
+    private static final int FIRST_THAT_CHOOSES = 9;
+
+    private static final CommandWords WITHOUT_LENGTH = CommandWords.of("REPLCONF", "capa", "eof", "capa", "psync2");
+    private static final CommandWords WITH_LENGTH = CommandWords.of("REPLCONF", "capa", "psync2");
+    /** The first version with Valkey's own snapshot format, which {@link RdbFormat} knows. */
+    private static final CommandWords VERSION = CommandWords.of("REPLCONF", "version", "9.0.0");
+
+    private ReplicaHandshake() {}
+
+    static List<CommandWords> of(InfoText info) {
+        Matcher version = MAJOR.matcher(String.valueOf(info.field("valkey_version")));
+        if (!version.lookingAt() || Integer.parseInt(version.group(1)) < FIRST_THAT_CHOOSES) {
+            return List.of(WITHOUT_LENGTH);
+        }
+        return "cluster".equals(info.field("server_mode")) || "cluster".equals(info.field("redis_mode"))
+                ? List.of(WITH_LENGTH)
+                : List.of(WITHOUT_LENGTH, VERSION);
+    }
+}

@@ -1,0 +1,30 @@
+package dev.lockstep.sync.internal.trouble;
+
+import dev.lockstep.topology.internal.Causes;
+import java.util.concurrent.ExecutionException;
+
+/** A failure that may pass, such as a failover: the work in progress ends, and resumes from the target's records. */
+public final class RetryLaterException extends Exception {
+
+    public RetryLaterException(String why) {
+        super(why);
+    }
+
+    /** Reports the failure of a future. */
+    public static RetryLaterException of(ExecutionException failure) {
+        Throwable cause = failure.getCause();
+        return new RetryLaterException(causes(cause == null ? failure : cause));
+    }
+
+    /** Joins the messages of an exception and its causes. */
+    public static String causes(Throwable e) {
+        StringBuilder text = new StringBuilder();
+        for (Throwable cause : Causes.of(e)) {
+            String message = cause.getMessage() == null ? cause.getClass().getSimpleName() : cause.getMessage();
+            if (text.indexOf(message) < 0) {
+                text.append(text.isEmpty() ? "" : ": ").append(message);
+            }
+        }
+        return text.toString();
+    }
+}

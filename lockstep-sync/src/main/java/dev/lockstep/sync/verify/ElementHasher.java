@@ -1,0 +1,64 @@
+package dev.lockstep.sync.verify;
+
+import dev.lockstep.sync.internal.key.HashKey;
+import dev.lockstep.sync.internal.key.SipHash;
+import java.nio.ByteBuffer;
+
+/** Hashes the names and bodies of elements as they arrive, each in one or more pieces. Not thread-safe. */
+final class ElementHasher {
+
+    private final SipHash name;
+    private final SipHash body;
+    private Elements elements;
+    private boolean positioned;
+    private long position;
+
+    ElementHasher(HashKey key, Elements elements) {
+        this.name = key.hash();
+        this.body = key.hash();
+        this.elements = elements;
+    }
+
+    /** Sends the following elements to another sink. */
+    void into(Elements next) {
+        elements = next;
+    }
+
+    ElementHasher name(ByteBuffer piece) {
+        name.add(piece.remaining());
+        name.add(piece);
+        return this;
+    }
+
+    /** The element's place, which is its whole name. */
+    ElementHasher position(long place) {
+        positioned = true;
+        position = place;
+        return this;
+    }
+
+    ElementHasher body(ByteBuffer piece) {
+        body.add(piece.remaining());
+        body.add(piece);
+        return this;
+    }
+
+    ElementHasher body(long number) {
+        body.add(number);
+        return this;
+    }
+
+    void delivered(long times) {
+        elements.delivered(times);
+    }
+
+    /** Completes the element, and passes it on. */
+    void end(Part part) {
+        name.finish();
+        body.finish();
+        elements.add(part, positioned ? 0 : name.high(), positioned ? position : name.low(), body.high(), body.low());
+        name.reset();
+        body.reset();
+        positioned = false;
+    }
+}

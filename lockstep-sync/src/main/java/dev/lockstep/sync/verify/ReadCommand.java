@@ -1,0 +1,117 @@
+package dev.lockstep.sync.verify;
+
+import io.lettuce.core.codec.ByteArrayCodec;
+import io.lettuce.core.protocol.Command;
+import io.lettuce.core.protocol.CommandArgs;
+import io.lettuce.core.protocol.ProtocolKeyword;
+import java.nio.charset.StandardCharsets;
+import java.util.Locale;
+import java.util.concurrent.CancellationException;
+import java.util.concurrent.CountDownLatch;
+import org.jspecify.annotations.Nullable;
+
+/** One command to a server, and its outcome. Its reply goes piece by piece to the caller's {@link StreamedReply.Tokens}. */
+final class ReadCommand extends Command<byte[], byte[], Void> {
+
+    private record Keyword(String text) implements ProtocolKeyword {
+        @Override
+        public byte[] getBytes() {
+            return text.getBytes(StandardCharsets.US_ASCII);
+        }
+
+        @Override
+        public String toString() {
+            return text;
+        }
+    }
+
+    private final boolean optional;
+    private @Nullable CountDownLatch end;
+    private @Nullable Throwable lost;
+
+    private ReadCommand(Keyword name, StreamedReply.Tokens tokens, CommandArgs<byte[], byte[]> args, boolean optional) {
+        super(name, new StreamedReply(tokens), args);
+        this.optional = optional;
+    }
+
+    /** @param words the name, then the arguments: texts, bytes or integers */
+    static ReadCommand of(StreamedReply.Tokens tokens, Object... words) {
+        return make(tokens, false, words);
+    }
+
+    /** As {@link #of}, for an optional command that a server may lack or refuse. */
+    static ReadCommand ifAllowed(StreamedReply.Tokens tokens, Object... words) {
+        return make(tokens, true, words);
+    }
+
+    private static ReadCommand make(StreamedReply.Tokens tokens, boolean optional, Object... words) {
+        CommandArgs<byte[], byte[]> args = new CommandArgs<>(ByteArrayCodec.INSTANCE);
+        for (int i = 1; i < words.length; i++) {
+            if (words[i] instanceof byte[] bytes) {
+                args.addKey(bytes);
+            } else if (words[i] instanceof Number number) {
+                args.add(number.longValue());
+            } else {
+                args.add(words[i].toString());
+            }
+        }
+        return new ReadCommand(new Keyword(words[0].toString()), tokens, args, optional);
+    }
+
+    boolean isOptional() {
+        return optional;
+    }
+
+    /** Counts the latch down when the command ends, successfully or not. */
+    void ends(CountDownLatch latch) {
+        end = latch;
+    }
+
+    /** The server's error reply; null if it sent another reply, or none. */
+    @Nullable
+    String refusal() {
+        return getOutput().hasError() ? getOutput().getError() : null;
+    }
+
+    /** Why no answer came; null if one did. */
+    @Nullable
+    Throwable loss() {
+        return lost;
+    }
+
+    /** The command's name in lower case, as ACL rules spell it. */
+    String commandName() {
+        return getType().toString().toLowerCase(Locale.ROOT);
+    }
+
+    @Override
+    public void complete() {
+        super.complete();
+        ended();
+    }
+
+    @Override
+    public boolean completeExceptionally(Throwable failure) {
+        lost = failure;
+        boolean done = super.completeExceptionally(failure);
+        ended();
+        return done;
+    }
+
+    @Override
+    public void cancel() {
+        super.cancel();
+        if (lost == null) {
+            lost = new CancellationException("the connection was closed");
+        }
+        ended();
+    }
+
+    private void ended() {
+        CountDownLatch latch = end;
+        end = null;
+        if (latch != null) {
+            latch.countDown();
+        }
+    }
+}

@@ -1,0 +1,205 @@
+package dev.lockstep.sync.verify;
+
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.key.KeyText;
+import dev.lockstep.sync.internal.server.Keyspace;
+import dev.lockstep.topology.internal.InfoText;
+import dev.lockstep.topology.internal.KeySlot;
+import io.lettuce.core.RedisException;
+import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.TreeSet;
+import java.util.function.Supplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+
+/** Asks the servers of one side about everything except their keys. */
+final class SideFacts {
+
+    private static final Pattern MOVING = Pattern.compile("\\[(\\d+)-[<>]-");
+
+    private final Side side;
+
+    SideFacts(Side side) {
+        this.side = side;
+    }
+
+    /** How many keys each database has, those that are expired and not removed yet included. */
+    Map<Integer, Long> keysByDatabase() throws InterruptedException {
+        Map<Integer, Long> keys = new TreeMap<>();
+        for (String text : askAll("INFO", "keyspace")) {
+            Keyspace.of(new InfoText(text)).forEach(line -> keys.merge(line.database(), line.keys(), Long::sum));
+        }
+        return keys;
+    }
+
+    /** The ids of the processes that are asked. */
+    Set<String> processes() throws InterruptedException {
+        Set<String> ids = new HashSet<>();
+        for (String shard : side.shards()) {
+            ids.add(ask(shard, List::of, "INFO").runId());
+        }
+        ids.remove("");
+        return ids;
+    }
+
+    /** Finds out whether a Redis Cluster has a database of this number: some of Valkey 9 have several. */
+    void lookForDatabase(int database) throws InterruptedException {
+        if (side.has(database) || side.shards().isEmpty()) {
+            return;
+        }
+        ReadCommand[] select = new ReadCommand[1];
+        ask(
+                side.shards().get(0),
+                () -> {
+                    select[0] = ReadCommand.ifAllowed((text, depth, index) -> {}, "SELECT", database);
+                    return List.of(select[0], ReadCommand.ifAllowed((text, depth, index) -> {}, "SELECT", 0));
+                },
+                "SELECT");
+        if (select[0].refusal() == null) {
+            side.learnDatabase(database);
+        }
+    }
+
+    /** Whether every server counts what is added to and read from streams. */
+    boolean countStreams() throws InterruptedException {
+        boolean all = true;
+        for (String shard : side.shards()) {
+            all &= ask(shard, List::of, "INFO").traits().streamCounters();
+        }
+        return all;
+    }
+
+    /** The slots that are migrating or importing. */
+    BitSet movingSlots() throws InterruptedException {
+        BitSet moving = new BitSet(KeySlot.COUNT);
+        if (side.isCluster()) {
+            for (String nodes : askAll("CLUSTER", "NODES")) {
+                movingSlots(nodes, moving);
+            }
+        }
+        return moving;
+    }
+
+    static void movingSlots(String clusterNodes, BitSet moving) {
+        clusterNodes.lines().filter(line -> line.contains("myself")).forEach(line -> {
+            Matcher slot = MOVING.matcher(line);
+            while (slot.find()) {
+                moving.set(Integer.parseInt(slot.group(1)));
+            }
+        });
+    }
+
+    /** The libraries of functions of each shard, by name: engine and code. */
+    Map<String, Map<String, String>> functions() throws InterruptedException {
+        Map<String, Map<String, String>> functions = new TreeMap<>();
+        for (String shard : side.shards()) {
+            Libraries libraries = new Libraries();
+            if (ask(shard, List::of, "INFO").traits().functions()) {
+                ask(shard, () -> List.of(ReadCommand.of(libraries, "FUNCTION", "LIST", "WITHCODE")), "FUNCTION LIST");
+            }
+            functions.put(shard, libraries.code);
+        }
+        return functions;
+    }
+
+    /** What differs between the source's functions and those that each shard of the target has, in words. */
+    static List<String> differences(Map<String, Map<String, String>> source, Map<String, Map<String, String>> target) {
+        Map<String, String> wanted =
+                source.isEmpty() ? Map.of() : source.values().iterator().next();
+        List<String> differences = new ArrayList<>();
+        source.forEach((shard, libraries) -> compare(wanted, libraries, "the source's shard " + shard, differences));
+        target.forEach((shard, libraries) -> compare(
+                wanted, libraries, target.size() == 1 ? "the target" : "the target's shard " + shard, differences));
+        return differences;
+    }
+
+    private static void compare(
+            Map<String, String> wanted, Map<String, String> found, String where, List<String> differences) {
+        TreeSet<String> names = new TreeSet<>(wanted.keySet());
+        names.addAll(found.keySet());
+        for (String name : names) {
+            String library = "library " + KeyText.of(name.getBytes(StandardCharsets.UTF_8));
+            if (!found.containsKey(name)) {
+                differences.add(library + ": missing in " + where);
+            } else if (!wanted.containsKey(name)) {
+                differences.add(library + ": only in " + where);
+            } else if (!found.get(name).equals(wanted.get(name))) {
+                differences.add(library + ": other code in " + where);
+            }
+        }
+    }
+
+    private List<String> askAll(String... command) throws InterruptedException {
+        List<String> answers = new ArrayList<>();
+        for (String shard : side.shards()) {
+            StringBuilder answer = new StringBuilder();
+            ask(
+                    shard,
+                    () -> {
+                        answer.setLength(0);
+                        return List.of(ReadCommand.of(
+                                (text, depth, index) -> answer.append(ReadConnection.text(text)), (Object[]) command));
+                    },
+                    String.join(" ", command));
+            answers.add(answer.toString());
+        }
+        return answers;
+    }
+
+    /** Asks the primary of a shard, with retries. Returns the connection that answered. */
+    private ReadConnection ask(String shard, Supplier<List<ReadCommand>> asks, String command)
+            throws InterruptedException {
+        Retries retries = new Retries(side);
+        while (true) {
+            try {
+                ReadConnection node = side.primary(shard, 0);
+                List<ReadCommand> asked = asks.get();
+                node.ask(asked);
+                for (ReadCommand ask : asked) {
+                    if (ask.refusal() != null && !ask.isOptional()) {
+                        throw new SyncException("The " + side + " cannot be read: " + node.address() + " answers "
+                                + command + " with " + ask.refusal());
+                    }
+                }
+                return node;
+            } catch (RedisException e) {
+                retries.failed(String.valueOf(e.getMessage()));
+            }
+        }
+    }
+
+    /** The reply to FUNCTION LIST WITHCODE. */
+    private static final class Libraries implements StreamedReply.Tokens {
+        private final Map<String, String> code = new TreeMap<>();
+        private String field = "";
+        private String name = "";
+        private String engine = "";
+
+        @Override
+        public void text(@Nullable ByteBuffer bytes, int depth, int index) {
+            if (depth != 2) {
+                return;
+            }
+            String text = ReadConnection.text(bytes);
+            if (index % 2 == 0) {
+                field = text;
+                return;
+            }
+            switch (field) {
+                case "library_name" -> name = text;
+                case "engine" -> engine = text;
+                case "library_code" -> code.put(name, engine + "\n" + text);
+                default -> field = "";
+            }
+        }
+    }
+}
