@@ -152,7 +152,7 @@ public final class ServerLinkOpener {
             });
         }
         Consumer<Reply> named = reply -> {
-            // A user without the right to name its connections may still use them; NOAUTH means that it may not.
+            // A user without the right to name its connections may still use them. Only NOAUTH ends the attempt.
             if (reply instanceof Reply.Failure failure && failure.is("NOAUTH")) {
                 attempt.refused(link, "it asks for a password, and none is given: " + failure.text());
             } else {

@@ -30,8 +30,8 @@ final class SourceConnection implements ServerLink.Listener, PsyncDecoder.Intake
      * shutdown a primary waits shutdown-timeout, 10 s, for its replicas, unless that is turned off. A replica gets
      * the true offset: it has neither WAIT nor FAILOVER, its shutdown waits a second at most, and it drops the
      * connection when it is promoted. If the user may not call INFO, the node is assumed to be a primary.
-     * min-replicas-to-write counts every replica that acknowledges, at any offset. Only reading from a replica avoids
-     * that.
+     * min-replicas-to-write counts every replica that acknowledges, at any offset.
+     * Only reading from a replica avoids that.
      *
      * REPLCONF GETACK in the stream is not answered: it comes from a client's WAIT.
      *
