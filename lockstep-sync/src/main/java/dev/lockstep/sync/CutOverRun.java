@@ -1,23 +1,20 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.apply.DoubtStore;
-import dev.lockstep.sync.internal.command.Words;
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.key.Slots;
 import dev.lockstep.sync.internal.outlet.Canaries;
-import dev.lockstep.sync.internal.outlet.Checkpoint;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.LeaseKeeper;
-import dev.lockstep.sync.internal.outlet.Outlets;
-import dev.lockstep.sync.internal.outlet.Ownership;
-import dev.lockstep.sync.internal.outlet.Replicated;
+import dev.lockstep.sync.internal.outlet.ReplicaWait;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.source.SourcePause;
-import dev.lockstep.sync.internal.trouble.Divergence;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.DivergenceException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.internal.KeySlot;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -27,17 +24,17 @@ import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** The end of a copy while its source takes no writes: the last of it arrives, is proved, and the copy's own keys go. */
+/** Ends a copy while the source's writes are paused: applies the rest, runs the proof, and removes the copy's own keys. */
 final class CutOverRun {
-    /* Nothing that was acknowledged at the source lies beyond the offsets that were read when its writes were paused. So once
-     * the target holds that much it holds everything, and whether that is so is looked at before anything is given up.
+    /* Every write that the source acknowledged is at or below the offsets that were read after the pause began. So a target that
+     * has reached them holds everything. The proof checks that before anything is removed.
      *
-     * Of the copy's own keys the records of the source shards go first, on the replicas too: without them what is left says
-     * nothing, and whoever starts the copy again begins anew. The other way round, a process that died in between would leave
-     * records without checkpoints, and the next one would apply again what is there already.
+     * The shards' records are removed first, on the replicas too. Without them the other own keys mean nothing, and a restarted
+     * copy begins with a full copy. In the opposite order, a process that died in between would leave records without checkpoints,
+     * and the next process would apply commands twice.
      *
-     * The target may lose its data while it is compared, and after: a lane that notices that has a setback, and the signs that
-     * were written all over the target are looked at before the records go. */
+     * The target may lose its data during or after the comparison. A lane that notices this counts a setback, and the canaries are
+     * checked before the records are removed. */
 
     private static final Duration DRAIN = Duration.ofSeconds(30);
     private static final long LOOK_MILLIS = 5;
@@ -51,8 +48,8 @@ final class CutOverRun {
     private boolean forgotten;
 
     /**
-     * @param end has all lanes ended, and none begun any more
-     * @param told what is being done, for people
+     * @param end stops all lanes, and prevents new ones
+     * @param told receives a line for the user at each step
      */
     CutOverRun(ShardCopies lanes, LeaseKeeper keeper, CopyContext context, Runnable end, Consumer<String> told) {
         this.end = end;
@@ -69,7 +66,7 @@ final class CutOverRun {
         told.accept("The target holds all that was acknowledged. Comparing ...");
         long setbacks = lanes.setbacks();
         boolean equal = proof.holds();
-        List<SourcePause.Stand> stands = pause.checkNow();
+        List<SourcePause.PausedAt> stands = pause.checkNow();
         throwFailure();
         checkUndisturbed(setbacks);
         if (!equal) {
@@ -89,11 +86,11 @@ final class CutOverRun {
         return new CutOver(true, pause.elapsed(), held);
     }
 
-    /** A primary of the target that is lost from now on has a successor that holds all this. */
+    /** Waits for the target's replicas, so that a failover from now on loses nothing. */
     private void awaitReplicas() throws InterruptedException {
-        try (Outlets outlets = context.connect()) {
-            Replicated.by(outlets, context).await(context::now);
-        } catch (Setback e) {
+        try (TargetNodes primaries = context.connect()) {
+            ReplicaWait.by(primaries, context).await(context::now);
+        } catch (RetryLaterException e) {
             throw new SyncException(
                     "The target holds everything, but a failover there could still lose some of it: " + e.getMessage()
                             + ". The source takes writes again, and the copy is unchanged; try again",
@@ -101,7 +98,7 @@ final class CutOverRun {
         }
     }
 
-    /** What a lane tells of itself stays as it was while it has no target. */
+    /** A lane's progress does not change while it has lost the target, so only its setbacks show that. */
     private void checkUndisturbed(long setbacks) {
         if (lanes.setbacks() != setbacks) {
             throw new SyncException(
@@ -116,7 +113,7 @@ final class CutOverRun {
         lanes.throwFailure();
     }
 
-    private void drain(SourcePause pause, List<SourcePause.Stand> stands) throws InterruptedException {
+    private void drain(SourcePause pause, List<SourcePause.PausedAt> stands) throws InterruptedException {
         long since = context.now();
         for (String missing = missing(stands); missing != null; missing = missing(stands)) {
             pause.check();
@@ -130,10 +127,10 @@ final class CutOverRun {
         }
     }
 
-    /** What the target lacks, for people; null if it has everything. */
-    private @Nullable String missing(List<SourcePause.Stand> stands) {
+    /** What the target lacks, as text for the user; null if it has everything. */
+    private @Nullable String missing(List<SourcePause.PausedAt> stands) {
         List<SyncProgress.Lane> now = lanes.progress();
-        for (SourcePause.Stand stand : stands) {
+        for (SourcePause.PausedAt stand : stands) {
             SyncProgress.Lane lane = now.stream()
                     .filter(each -> each.shard().equals(stand.shard()))
                     .findFirst()
@@ -149,14 +146,14 @@ final class CutOverRun {
         return null;
     }
 
-    private void removeOwnKeys(SourcePause pause, List<SourcePause.Stand> stands, Proof proof)
+    private void removeOwnKeys(SourcePause pause, List<SourcePause.PausedAt> stands, Proof proof)
             throws InterruptedException {
         for (int attempt = 1; ; attempt++) {
             pause.check();
             try {
                 removeOnce(stands, proof);
                 return;
-            } catch (Setback e) {
+            } catch (RetryLaterException e) {
                 if (attempt == ATTEMPTS) {
                     throw new SyncException(
                             "The target holds everything, but its keys " + OwnKeys.PREFIX
@@ -168,40 +165,41 @@ final class CutOverRun {
         }
     }
 
-    private void removeOnce(List<SourcePause.Stand> stands, Proof proof) throws Setback, InterruptedException {
-        try (Outlets outlets = context.connect()) {
-            Replicated replicated = Replicated.by(outlets, context);
-            Replies records = outlets.records().replies(context.patience());
+    private void removeOnce(List<SourcePause.PausedAt> stands, Proof proof)
+            throws RetryLaterException, InterruptedException {
+        try (TargetNodes primaries = context.connect()) {
+            ReplicaWait replicated = ReplicaWait.by(primaries, context);
+            Replies records = primaries.records().replies();
             if (!forgotten) {
-                checkRemembered(stands, outlets, records);
-            } else if (!proof.holds()) { // what would show that the target was emptied meanwhile may be gone
+                checkRemembered(stands, primaries, records);
+            } else if (!proof.holds()) { // the canaries, which would show a flush of the target, may be gone
                 throw emptied();
             }
             forgotten = true;
-            records.ask(Words.of("DEL", TargetStore.RECORDS));
+            records.ask(CommandWords.of("DEL", OwnKeys.RECORDS));
             replicated.await(context::now);
-            removeOthers(outlets, records);
-            keeper.rest(); // or else it would miss what goes now
-            records.ask(Words.of("DEL", Ownership.KEY, Ownership.EPOCHS));
+            removeOthers(primaries, records);
+            keeper.rest(); // or it would take the missing lease for a loss
+            records.ask(CommandWords.of("DEL", OwnKeys.OWNER, OwnKeys.EPOCH));
             replicated.await(context::now);
         }
     }
 
     /** Whether the target is the one that was copied to, and has lost nothing since. */
-    private void checkRemembered(List<SourcePause.Stand> stands, Outlets outlets, Replies records)
-            throws Setback, InterruptedException {
+    private void checkRemembered(List<SourcePause.PausedAt> stands, TargetNodes primaries, Replies records)
+            throws RetryLaterException, InterruptedException {
         Map<Integer, ShardRecord> remembered = new HashMap<>();
         TargetStore.memory(records).lanes().forEach(record -> remembered.put(record.lane(), record));
-        for (SourcePause.Stand stand : stands) {
+        for (SourcePause.PausedAt stand : stands) {
             ShardRecord record = remembered.get(lanes.numberOf(stand.shard()));
             if (record == null || record.phase() != ShardRecord.Phase.LIVE) {
                 throw emptied();
             }
             try {
-                if (!new Canaries(outlets, record, context.patience()).check().equals(record)) {
+                if (!new Canaries(primaries, record).check().equals(record)) {
                     throw emptied(); // of its latest writes
                 }
-            } catch (Divergence e) {
+            } catch (DivergenceException e) {
                 throw emptied();
             }
         }
@@ -213,17 +211,18 @@ final class CutOverRun {
                         + " data; expected all that the copy has written there. The source takes writes again; start the copy again");
     }
 
-    /** All but the records and the ownership. What a computation keeps in the target does not outlast its transaction. */
-    private void removeOthers(Outlets outlets, Replies records) throws Setback, InterruptedException {
+    /** Removes all own keys except the records, the lease and the epoch. Temporary keys do not outlast their transaction. */
+    private void removeOthers(TargetNodes primaries, Replies records) throws RetryLaterException, InterruptedException {
         List<CompletableFuture<Reply>> gone = new ArrayList<>();
-        gone.add(records.send(Words.of("UNLINK", DoubtStore.KEY)));
-        for (int slot = 0; slot < (outlets.isSharded() ? Slots.COUNT : 1); slot++) {
-            gone.add(outlets.of(slot)
-                    .replies(context.patience())
-                    .send(Words.of("UNLINK", Checkpoint.key(slot), Replicated.key(slot))));
+        gone.add(records.send(CommandWords.of("UNLINK", OwnKeys.DOUBTS)));
+        for (int slot = 0; slot < (primaries.isSharded() ? KeySlot.COUNT : 1); slot++) {
+            gone.add(primaries
+                    .of(slot)
+                    .replies()
+                    .send(CommandWords.of("UNLINK", OwnKeys.checkpoints(slot), OwnKeys.waitMarker(slot))));
         }
         for (CompletableFuture<Reply> each : gone) {
-            records.await(each, Words.of("UNLINK"));
+            records.await(each, CommandWords.of("UNLINK"));
         }
     }
 }

@@ -3,12 +3,11 @@ package dev.lockstep.sync;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.custody.ShardNumbers;
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.outlet.CopyMemory;
+import dev.lockstep.sync.internal.outlet.CopyRecord;
 import dev.lockstep.sync.internal.outlet.DeploymentIdentity;
-import dev.lockstep.sync.internal.outlet.TargetStore;
-import dev.lockstep.sync.internal.server.Probe;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.server.ServerProbe;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
@@ -23,22 +22,23 @@ import org.slf4j.LoggerFactory;
  * One side of a copy as it was found before the copy begins. Immutable.
  *
  * @param histories of its primaries, and those that they continue
- * @param memory of a copy into it
+ * @param memory its record of a copy into it
  */
-record KnownDeployment(DeploymentIdentity identity, Set<String> histories, CopyMemory memory) {
+record KnownDeployment(DeploymentIdentity identity, Set<String> histories, CopyRecord memory) {
 
     private static final Logger LOG = LoggerFactory.getLogger(KnownDeployment.class);
 
     static KnownDeployment look(Deployment deployment, Topology topology, EventLoopGroup loops)
-            throws Setback, InterruptedException {
+            throws RetryLaterException, InterruptedException {
         Set<String> histories = new HashSet<>();
         topology.shards().forEach(shard -> histories.addAll(ShardNumbers.histories(shard)));
         Shard first = topology.shards().get(0);
         if (first.primary() == null) {
-            throw new Setback("shard " + first.name() + " has no primary");
+            throw new RetryLaterException("shard " + first.name() + " has no primary");
         }
-        try (Probe probe = Probe.open(deployment, loops, first.primary().address())) {
-            Reply records = probe.ask("HGETALL", TargetStore.RECORDS);
+        try (ServerProbe probe =
+                ServerProbe.open(deployment, loops, first.primary().address())) {
+            Reply records = probe.ask("HGETALL", OwnKeys.RECORDS);
             if (records instanceof Reply.Failure refusal) {
                 LOG.warn(
                         "{} does not say whether it is the target of a copy itself: {}. Grant its user +hgetall and ~{}*",
@@ -50,19 +50,22 @@ record KnownDeployment(DeploymentIdentity identity, Set<String> histories, CopyM
             return new KnownDeployment(
                     DeploymentIdentity.of(deployment, topology, nodes == null ? "" : nodes),
                     histories,
-                    CopyMemory.of(records));
+                    CopyRecord.of(records));
         }
     }
 
-    /** Whether a copy came from here: its history goes on, or a server is left of it. One that does not say where from did too. */
-    boolean isSourceOf(CopyMemory copy) {
+    /**
+     * Whether a copy came from this deployment: its history continues here, or one of its servers remains. A copy that names no
+     * source counts too.
+     */
+    boolean isSourceOf(CopyRecord copy) {
         DeploymentIdentity from = copy.source();
         return copy.continues(histories) || from == null || from.isSame(identity);
     }
 
     /**
-     * Why a copy from here to a target would have no end, since there is one back from that target: each write would go round for
-     * ever. Null if there is none, or it has to do with other keys.
+     * The objection if this deployment is itself a copy of the target, so that each write would circle for ever. Null if it is not,
+     * or if that copy concerns other keys.
      */
     @Nullable
     String circleWith(KnownDeployment target, Selection selection) {

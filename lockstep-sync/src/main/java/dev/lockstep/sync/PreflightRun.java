@@ -2,17 +2,15 @@ package dev.lockstep.sync;
 
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
-import dev.lockstep.sync.internal.outlet.Checkpoint;
-import dev.lockstep.sync.internal.outlet.CopyContext;
-import dev.lockstep.sync.internal.outlet.CopyMemory;
-import dev.lockstep.sync.internal.outlet.Ownership;
-import dev.lockstep.sync.internal.outlet.Replicated;
-import dev.lockstep.sync.internal.outlet.TargetStore;
-import dev.lockstep.sync.internal.server.Probe;
+import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.outlet.CopyRecord;
+import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerFacts;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.server.ServerProbe;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
@@ -21,12 +19,16 @@ import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.Arrays;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Set;
+import java.util.function.LongSupplier;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** One look at both sides before a copy begins. It changes nothing. Confined to one thread. */
+/** Checks both sides before a copy begins, and changes nothing. Confined to one thread. */
 final class PreflightRun {
 
     private static final Logger LOG = LoggerFactory.getLogger(PreflightRun.class);
@@ -38,30 +40,31 @@ final class PreflightRun {
 
     private final SyncSettings settings;
     private final EventLoopGroup loops;
-    private final CopyContext.Clocks clocks;
+    private final LongSupplier wallClock;
 
-    PreflightRun(SyncSettings settings, EventLoopGroup loops, CopyContext.Clocks clocks) {
+    PreflightRun(SyncSettings settings, EventLoopGroup loops, LongSupplier wallClock) {
         this.settings = settings;
         this.loops = loops;
-        this.clocks = clocks;
+        this.wallClock = wallClock;
     }
 
     /**
-     * The cheap look before every copy.
+     * The cheap checks before every copy.
      *
-     * @throws SyncException if something surely stands in the way
+     * @throws SyncException if the copy would certainly fail
      */
     void require(Topology from, Topology to) throws InterruptedException {
+        checkApart(from, to);
         try {
             List<ServerFacts> sources = new ArrayList<>();
             for (NodeAddress node : primaries(from)) {
-                try (Probe probe = Probe.open(settings.source(), loops, node)) {
+                try (ServerProbe probe = ServerProbe.open(settings.source(), loops, node)) {
                     sources.add(probe.briefly());
                 }
             }
             List<ServerFacts> targets = new ArrayList<>();
             for (NodeAddress node : primaries(to)) {
-                try (Probe probe = Probe.open(settings.target(), loops, node)) {
+                try (ServerProbe probe = ServerProbe.open(settings.target(), loops, node)) {
                     targets.add(probe.briefly("databases"));
                 }
             }
@@ -77,20 +80,21 @@ final class PreflightRun {
                 }
                 LOG.warn("{}", finding);
             }
-        } catch (Setback e) {
-            // Whoever copies is more patient, and tells of it.
+        } catch (RetryLaterException e) {
+            // The copy itself retries, and reports a lasting failure.
             LOG.info("A check before the copy failed: {}", e.getMessage());
         }
     }
 
-    /** The thorough look, which takes a second or two. */
+    /** The thorough checks, which take a second or two. */
     Preflight run(Topology from, Topology to) throws InterruptedException {
+        checkApart(from, to);
         try {
             List<NodeAddress> primaries = primaries(from);
             List<ServerFacts> sources = new ArrayList<>();
             for (NodeAddress node : primaries) {
-                try (Probe probe = Probe.open(settings.source(), loops, node)) {
-                    sources.add(probe.thoroughly(NeededRights.ofSource(), clocks.millis(), OF_SOURCE));
+                try (ServerProbe probe = ServerProbe.open(settings.source(), loops, node)) {
+                    sources.add(probe.thoroughly(NeededRights.ofSource(), wallClock, OF_SOURCE));
                 }
             }
             List<ServerFacts> targets = new ArrayList<>();
@@ -99,14 +103,14 @@ final class PreflightRun {
             DeploymentFacts.Held held = DeploymentFacts.Held.NOTHING;
             String owner = null;
             for (NodeAddress node : primaries(to)) {
-                try (Probe probe = Probe.open(settings.target(), loops, node)) {
+                try (ServerProbe probe = ServerProbe.open(settings.target(), loops, node)) {
                     if (targets.isEmpty()) {
-                        owner = probe.text("GET", Ownership.KEY);
-                        held = held(probe, here.isSourceOf(there.memory()) ? there.memory() : CopyMemory.NOTHING);
+                        owner = probe.text("GET", OwnKeys.OWNER);
+                        held = held(probe, here.isSourceOf(there.memory()) ? there.memory() : CopyRecord.NOTHING);
                     }
                     targets.add(probe.thoroughly(
                             NeededRights.ofTarget(slotOf(to, node), isSharded(), settings.existing()),
-                            clocks.millis(),
+                            wallClock,
                             OF_TARGET));
                 }
             }
@@ -126,12 +130,42 @@ final class PreflightRun {
                         Weight.FAILS,
                         "The source holds no key, but the target does: nothing will be removed, and the copy waits until the"
                                 + " source has one",
-                        "Did you swap source and target? To have the target emptied, choose --existing" + " replace"));
+                        "Did you swap source and target? To have the target emptied, choose --existing replace"));
             }
             findings.addAll(spool(sources));
             return new Preflight(findings);
-        } catch (Setback e) {
+        } catch (RetryLaterException e) {
             throw new SyncException("A check failed: " + e.getMessage() + ". Try again", e);
+        }
+    }
+
+    /** A deployment that is copied into itself would never be in step: each write would come back in the source's stream. */
+    private static void checkApart(Topology source, Topology target) {
+        Set<@Nullable String> processes = new HashSet<>();
+        for (Shard shard : source.shards()) {
+            Stream.concat(Stream.ofNullable(shard.primary()), shard.replicas().stream())
+                    .forEach(node -> processes.add(node.runId()));
+        }
+        for (Shard shard : target.shards()) {
+            Node primary = shard.primary();
+            if (primary != null && primary.runId() != null && processes.contains(primary.runId())) {
+                throw new SyncException("The server " + primary.address()
+                        + " of the target belongs to the source too; expected two deployments. Check both URIs");
+            }
+        }
+    }
+
+    /** Refuses a source that is itself a copy of the target, since that would never end. Returns the source. */
+    KnownDeployment checkNoCircle(Topology from, Topology to) throws InterruptedException {
+        try {
+            KnownDeployment here = KnownDeployment.look(settings.source(), from, loops);
+            String circle = here.circleWith(KnownDeployment.look(settings.target(), to, loops), settings.selection());
+            if (circle != null) {
+                throw new SyncException(circle);
+            }
+            return here;
+        } catch (RetryLaterException e) {
+            throw new SyncException("A check before the copy failed: " + e.getMessage() + ". Start again", e);
         }
     }
 
@@ -149,13 +183,13 @@ final class PreflightRun {
         return settings.target().mode() == Deployment.Mode.CLUSTER;
     }
 
-    /** Those that have keys, first that of the first slot. */
-    private static List<NodeAddress> primaries(Topology topology) throws Setback {
+    /** The primaries that own slots, that of the first slot first. */
+    private static List<NodeAddress> primaries(Topology topology) throws RetryLaterException {
         List<NodeAddress> primaries = new ArrayList<>();
         for (Shard shard : topology.shards()) {
             if (!shard.slots().isEmpty()) {
                 if (shard.primary() == null) {
-                    throw new Setback("shard " + shard.name() + " has no primary");
+                    throw new RetryLaterException("shard " + shard.name() + " has no primary");
                 }
                 primaries.add(shard.primary().address());
             }
@@ -173,19 +207,20 @@ final class PreflightRun {
                 .orElse(0);
     }
 
-    private static DeploymentFacts.Held held(Probe probe, CopyMemory memory) throws Setback, InterruptedException {
+    private static DeploymentFacts.Held held(ServerProbe probe, CopyRecord memory)
+            throws RetryLaterException, InterruptedException {
         Reply own = probe.ask(
-                "EXISTS", TargetStore.RECORDS, Ownership.KEY, Ownership.EPOCHS, Checkpoint.key(0), Replicated.key(0));
-        return new DeploymentFacts.Held(
-                memory.isBegun(), memory.selection(), own instanceof Reply.Count count ? count.value() : 0);
+                "EXISTS", OwnKeys.RECORDS, OwnKeys.OWNER, OwnKeys.EPOCH, OwnKeys.checkpoints(0), OwnKeys.waitMarker(0));
+        return new DeploymentFacts.Held(memory.isBegun(), memory.selection(), Replies.number(own, 0));
     }
 
-    /** Who has no replica does not count what it writes; then all that it is sent is taken for writes. */
-    private long rate(List<NodeAddress> primaries, List<ServerFacts> before) throws Setback, InterruptedException {
+    /** A primary without a backlog does not count its writes. All its network input then counts as writes. */
+    private long rate(List<NodeAddress> primaries, List<ServerFacts> before)
+            throws RetryLaterException, InterruptedException {
         Thread.sleep(MEASURED_MILLIS);
         long rate = 0;
         for (int i = 0; i < primaries.size(); i++) {
-            try (Probe probe = Probe.open(settings.source(), loops, primaries.get(i))) {
+            try (ServerProbe probe = ServerProbe.open(settings.source(), loops, primaries.get(i))) {
                 ServerFacts now = probe.briefly();
                 long written = now.number("master_repl_offset") - before.get(i).number("master_repl_offset");
                 boolean counts = now.number("repl_backlog_active") == 1;
@@ -237,8 +272,6 @@ final class PreflightRun {
                             + (settings.spoolBytes() >> 20) + " MiB: its snapshot may not fit",
                     "Give more with --spool-size"));
         }
-        return findings.isEmpty()
-                ? Arrays.asList(new Finding(Weight.OK, "The spool " + folder + " has room", ""))
-                : findings;
+        return findings.isEmpty() ? List.of(new Finding(Weight.OK, "The spool " + folder + " has room", "")) : findings;
     }
 }

@@ -2,11 +2,12 @@ package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.custody.Custody;
 import dev.lockstep.sync.internal.custody.ShardNumbers;
+import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
-import dev.lockstep.sync.internal.outlet.Target;
-import dev.lockstep.sync.internal.server.LinkOpener;
-import dev.lockstep.sync.internal.shard.Inlet;
+import dev.lockstep.sync.internal.outlet.TargetTopology;
+import dev.lockstep.sync.internal.server.ServerLinkOpener;
+import dev.lockstep.sync.internal.shard.ShardArrival;
 import dev.lockstep.sync.internal.shard.ShardCopy;
 import dev.lockstep.sync.internal.source.PsyncSource;
 import dev.lockstep.sync.internal.source.SourceNodes;
@@ -14,7 +15,7 @@ import dev.lockstep.sync.internal.source.SourceReader;
 import dev.lockstep.sync.internal.source.SourceSettings;
 import dev.lockstep.sync.internal.spool.Spool;
 import dev.lockstep.sync.internal.spool.SpoolLimits;
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
@@ -39,8 +40,8 @@ final class ShardCopies implements AutoCloseable {
 
     private static final Duration SOURCE_PATIENCE = Duration.ofSeconds(60);
 
-    /** One shard of the source. */
-    private record Lane(int number, Shard shard, Inlet inlet, ShardCopy copy, ShardProgress progress, Thread thread) {}
+    private record Lane(
+            int number, Shard shard, ShardArrival arrival, ShardCopy copy, ShardProgress progress, Thread thread) {}
 
     private final SyncSettings settings;
     private final CopyContext context;
@@ -65,19 +66,31 @@ final class ShardCopies implements AutoCloseable {
         return source.current().shards();
     }
 
-    /** Whether the source has slots. */
     boolean isSharded() {
         return sharded;
     }
 
-    /** Which lane has which slot. */
     Custody custody() {
         return custody;
     }
 
-    /** Begins to copy all shards; none is being copied. What the spools have of other shards by these numbers is not used. */
+    /** Starts the copies of all shards from the target's records. */
+    void resume(List<ShardRecord> records) {
+        ShardNumbers numbers = ShardNumbers.of(shards(), records);
+        String unknown = numbers.unknown();
+        if (unknown == null) {
+            begin(numbers);
+        } else if (sharded) {
+            custody.lost(unknown);
+        } else {
+            throw new SyncException("The target was copied to from another source: " + unknown
+                    + ". Delete its keys that begin with " + OwnKeys.PREFIX + " for a new full copy");
+        }
+    }
+
+    /** Starts the copies of all shards, while none is running. Spooled data of other shards with these numbers is not used. */
     void begin(ShardNumbers numbers) {
-        formerSetbacks = setbacks() + 1; // that all begin anew is one, too
+        formerSetbacks = setbacks() + 1; // a restart of all lanes counts too
         all.clear();
         Custody own = new Custody();
         numbers.shards()
@@ -88,14 +101,14 @@ final class ShardCopies implements AutoCloseable {
         numbers.shards().forEach(this::begin);
     }
 
-    /** Begins to copy a shard that has come to the source. */
+    /** Starts the copy of a shard that has joined the source. */
     void join(Shard shard) {
         int number = all.stream().mapToInt(Lane::number).max().orElse(0) + 1;
         custody.enter(number, shard.name(), new BitSet());
         begin(number, shard);
     }
 
-    /** The lanes that have no slots, of shards that are there no more. */
+    /** The lanes without slots whose shards have left the source. */
     List<Integer> gone() {
         return all.stream()
                 .filter(lane -> shard(lane.shard().name()) == null)
@@ -104,7 +117,7 @@ final class ShardCopies implements AutoCloseable {
                 .toList();
     }
 
-    /** Ends a lane after what is under way. */
+    /** Stops a lane, and waits for its thread. */
     void end(int number) throws InterruptedException {
         for (Lane lane : all) {
             if (lane.number() == number) {
@@ -115,27 +128,26 @@ final class ShardCopies implements AutoCloseable {
         }
     }
 
-    /** A lane that was {@link #end ended} is no more. */
+    /** Removes a lane that has {@link #end ended}. */
     void remove(int number) {
         List<Lane> gone = all.stream().filter(lane -> lane.number() == number).toList();
-        gone.forEach(lane -> lane.inlet().close());
+        gone.forEach(lane -> lane.arrival().close());
         all.removeAll(gone);
         custody.leave(number);
     }
 
-    /** Whether a shard is being copied. */
     boolean has(Shard shard) {
         return all.stream().anyMatch(lane -> lane.shard().name().equals(shard.name()));
     }
 
-    /** Begins to copy a shard, which is remembered by this number. */
+    /** Starts the copy of a shard, whose record in the target has this number. */
     private void begin(int number, Shard shard) {
         ShardProgress progress = new ShardProgress(shard.name(), context::now, settings.listener());
         Spool spool = Spool.open(spool(number), SpoolLimits.of(settings.spoolBytes()));
-        Inlet inlet = new Inlet(
+        ShardArrival arrival = new ShardArrival(
                 spool,
                 listener -> new PsyncSource(
-                        new LinkOpener(settings.source()),
+                        new ServerLinkOpener(settings.source()),
                         loops.next(),
                         nodesOf(shard.name()),
                         spool,
@@ -148,10 +160,10 @@ final class ShardCopies implements AutoCloseable {
         SourceReader reader = new SourceReader(shard.name(), nodes());
         Custody own = custody;
         ShardCopy copy = new ShardCopy(
-                number, inlet, context, progress, reader, sharded ? new ShardCopy.Sharding(own, this::nodes) : null);
+                number, arrival, context, progress, reader, sharded ? new ShardCopy.Sharding(own, this::nodes) : null);
         Thread thread = new Thread(copy, "lockstep-copy-" + number);
         thread.setDaemon(true);
-        all.add(new Lane(number, shard, inlet, copy, progress, thread));
+        all.add(new Lane(number, shard, arrival, copy, progress, thread));
         thread.start();
     }
 
@@ -171,9 +183,9 @@ final class ShardCopies implements AutoCloseable {
         };
     }
 
-    /** The primaries of the source, to be asked on one thread. */
+    /** Connections to the source's primaries, for one thread. */
     SourceNodes nodes() {
-        LinkOpener opener = new LinkOpener(settings.source());
+        ServerLinkOpener opener = new ServerLinkOpener(settings.source());
         return new SourceNodes(
                 source, node -> opener.open(loops, node, "lockstep-source-reader", why -> {}), context.patience());
     }
@@ -181,7 +193,7 @@ final class ShardCopies implements AutoCloseable {
     /**
      * A replica that is in step, else the primary; null if the shard is not known.
      *
-     * @throws Obstacle if none of them answers, and what is known of them
+     * @throws OperatorNeededException if no node answers; the message lists them
      */
     private @Nullable NodeAddress nodeOf(String name) {
         Shard shard = shard(name);
@@ -194,7 +206,8 @@ final class ShardCopies implements AutoCloseable {
                         .findFirst()
                         .or(() -> Optional.ofNullable(shard.primary()).filter(Node::reachable))
                         .map(Node::address)
-                        .orElseThrow(() -> new Obstacle("no node answers: " + Target.seen(shard)));
+                        .orElseThrow(
+                                () -> new OperatorNeededException("no node answers: " + TargetTopology.seen(shard)));
     }
 
     private @Nullable Shard shard(String name) {
@@ -204,7 +217,6 @@ final class ShardCopies implements AutoCloseable {
                 .orElse(null);
     }
 
-    /** How far each is. */
     List<SyncProgress.Lane> progress() {
         List<SyncProgress.Lane> told =
                 new ArrayList<>(all.stream().map(this::progress).toList());
@@ -219,26 +231,26 @@ final class ShardCopies implements AutoCloseable {
 
     private SyncProgress.Lane progress(Lane lane) {
         SyncProgress.Lane now = lane.progress().now();
-        String missing = missing(lane.inlet(), now.phase());
+        String missing = missing(lane.arrival(), now.phase());
         SyncProgress.Lane told = now.trouble().isEmpty() && !missing.isEmpty() ? now.troubled(missing) : now;
         Position written = writtenBy(now.shard());
         if (now.phase() != SyncProgress.Phase.LIVE || written == null) {
             return told;
         }
-        // After a start the stream has yet to arrive, and so says nothing of how much there is.
-        return written.history().equals(lane.inlet().history())
+        // Right after a start no stream has arrived, so only the primary's offset shows the lag.
+        return written.history().equals(lane.arrival().history())
                 ? told.written(written.offset())
                 : told.trouble().isEmpty() ? told.troubled("the source has begun another history") : told;
     }
 
-    /** Why what is needed in this phase does not arrive, for people; empty if it does. */
-    private static String missing(Inlet inlet, SyncProgress.Phase phase) {
-        String trouble = inlet.trouble();
+    /** Why the data for this phase does not arrive; empty if it does. */
+    private static String missing(ShardArrival arrival, SyncProgress.Phase phase) {
+        String trouble = arrival.trouble();
         return switch (phase) {
             case CONNECTING -> trouble;
             case FULL_COPY -> "";
             case CATCH_UP, LIVE ->
-                inlet.isStreaming() ? "" : "no stream from the source" + (trouble.isEmpty() ? "" : ": " + trouble);
+                arrival.isStreaming() ? "" : "no stream from the source" + (trouble.isEmpty() ? "" : ": " + trouble);
         };
     }
 
@@ -248,13 +260,13 @@ final class ShardCopies implements AutoCloseable {
         return primary == null ? null : primary.position();
     }
 
-    /** How often something has gone wrong so far: whoever finds the same number again knows that nothing has meanwhile. */
+    /** Counts the failures so far. An unchanged count proves that none happened in between. */
     long setbacks() {
         return formerSetbacks
                 + all.stream().mapToLong(lane -> lane.progress().setbacks()).sum();
     }
 
-    /** By which number a shard is remembered; -1 if it is not being copied. */
+    /** The number of a shard's record; -1 if it is not being copied. */
     int numberOf(String shard) {
         return all.stream()
                 .filter(lane -> lane.shard().name().equals(shard))
@@ -263,7 +275,7 @@ final class ShardCopies implements AutoCloseable {
                 .orElse(-1);
     }
 
-    /** @throws SyncException if one has ended, and why */
+    /** @throws SyncException if a lane has failed */
     void throwFailure() {
         for (Lane lane : all) {
             RuntimeException why = lane.progress().failure();
@@ -273,7 +285,7 @@ final class ShardCopies implements AutoCloseable {
         }
     }
 
-    /** Removes what has arrived; none is being copied. */
+    /** Removes all spools. No lane may be running. */
     void clearSpools() {
         try {
             if (Files.isDirectory(settings.folder())) {
@@ -288,7 +300,7 @@ final class ShardCopies implements AutoCloseable {
         return settings.folder().resolve("shard-" + number);
     }
 
-    /** Says of all of them why nothing goes on. */
+    /** Reports for every lane why it does not advance. */
     void hindered(String why) {
         all.forEach(lane -> {
             lane.progress().phase(ShardRecord.Phase.DIVERGED);
@@ -296,7 +308,7 @@ final class ShardCopies implements AutoCloseable {
         });
     }
 
-    /** Ends all of them after what is under way. */
+    /** Stops all lanes after the transactions in flight. */
     @Override
     public void close() {
         all.forEach(lane -> lane.copy().stop());
@@ -313,7 +325,7 @@ final class ShardCopies implements AutoCloseable {
                 lane.thread().interrupt();
             }
         }
-        all.forEach(lane -> lane.inlet().close());
+        all.forEach(lane -> lane.arrival().close());
         if (interrupted) {
             Thread.currentThread().interrupt();
         }

@@ -1,9 +1,11 @@
 package dev.lockstep.sync;
 
+import dev.lockstep.topology.internal.KeySlot;
+
 /**
  * The slot of a key in a Redis Cluster.
  *
- * @deprecated It was never meant for others, and stays for programs that use it.
+ * @deprecated Internal; kept only for programs that already use it.
  */
 @Deprecated
 public final class Slots {
@@ -14,6 +16,6 @@ public final class Slots {
 
     /** The slot of a key. */
     public static int of(byte[] key) {
-        return dev.lockstep.sync.internal.key.Slots.of(key);
+        return KeySlot.of(key);
     }
 }

@@ -1,14 +1,14 @@
 package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.custody.ShardNumbers;
-import dev.lockstep.sync.internal.key.Slots;
+import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.outlet.CopyContext;
-import dev.lockstep.sync.internal.outlet.Outlets;
+import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.sync.internal.source.SourceNodes;
-import dev.lockstep.sync.internal.trouble.Setback;
-import dev.lockstep.sync.internal.trouble.SourceMoved;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.trouble.SlotsMovedException;
 import dev.lockstep.topology.Shard;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -17,8 +17,8 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Looks after the copies of the shards of a Redis Cluster: begins one for each shard that comes, and begins all of them anew when
- * nobody knows any more in which order their streams belong. Runs on a thread of its own.
+ * Supervises the copies of a Redis Cluster's shards: starts one for each new shard, and restarts all when the order between their
+ * streams is lost. Runs on a thread of its own.
  */
 final class SourceWatch implements AutoCloseable {
 
@@ -50,7 +50,7 @@ final class SourceWatch implements AutoCloseable {
                 Thread.sleep(LOOK_MILLIS);
                 String lost = lanes.custody().lost();
                 if (lost != null) {
-                    beginAnew(lost);
+                    startOver(lost);
                 }
                 joinNew();
                 retire();
@@ -74,26 +74,26 @@ final class SourceWatch implements AutoCloseable {
     private boolean takesSome(Shard shard) throws InterruptedException {
         try (SourceNodes nodes = lanes.nodes()) {
             return !nodes.view(shard.name()).slots().isAtRest();
-        } catch (Setback | SourceMoved e) {
+        } catch (RetryLaterException | SlotsMovedException e) {
             LOG.debug("Source shard {} cannot be asked: {}", shard.name(), e.getMessage());
             return false;
         }
     }
 
-    /** What has given all of its slots away, and is there no more, needs no lane. */
+    /** Removes the lanes of shards that gave away all their slots and left. */
     private void retire() throws InterruptedException {
         for (int lane : lanes.gone()) {
-            try (Outlets outlets = context.connect()) {
+            try (TargetNodes primaries = context.connect()) {
                 lanes.end(lane);
-                new TargetStore(outlets, context.patience()).forget(lane);
+                new TargetStore(primaries).forget(lane);
                 lanes.remove(lane);
-            } catch (Setback e) {
+            } catch (RetryLaterException e) {
                 LOG.info("Source shard {} is to be forgotten: {}", lane, e.getMessage());
             }
         }
     }
 
-    private void beginAnew(String why) throws InterruptedException {
+    private void startOver(String why) throws InterruptedException {
         LOG.warn("All source shards get a new full copy: {}", why);
         lanes.close();
         lanes.hindered("a new full copy begins, since " + why);
@@ -105,23 +105,23 @@ final class SourceWatch implements AutoCloseable {
     }
 
     private boolean isForgotten() throws InterruptedException {
-        try (Outlets outlets = context.connect()) {
-            new TargetStore(outlets, context.patience()).forgetAll();
+        try (TargetNodes primaries = context.connect()) {
+            new TargetStore(primaries).forgetAll();
             return true;
-        } catch (Setback e) {
+        } catch (RetryLaterException e) {
             LOG.info("What the target remembers is to be forgotten: {}", e.getMessage());
             return false;
         }
     }
 
-    /** Whether no slot has been on its way for a while, and everybody says the same of them. */
+    /** Whether no slot has moved for a while, and each primary agrees with the topology. */
     private boolean isAtRest() throws InterruptedException {
         try (SourceNodes nodes = lanes.nodes()) {
             for (long since = context.now(); context.now() - since < REST_NANOS; Thread.sleep(LOOK_MILLIS)) {
                 List<Shard> shards = lanes.shards();
                 for (Shard shard : shards) {
                     SlotView view = nodes.view(shard.name()).slots();
-                    if (!view.isAtRest() || !view.owned().equals(Slots.bits(shard.slots()))) {
+                    if (!view.isAtRest() || !view.owned().equals(SlotSets.of(shard.slots()))) {
                         lanes.hindered("slots of source shard " + shard.name()
                                 + " are moving; a new full copy begins when they have stopped");
                         return false;
@@ -129,13 +129,13 @@ final class SourceWatch implements AutoCloseable {
                 }
             }
             return true;
-        } catch (Setback | SourceMoved e) {
+        } catch (RetryLaterException | SlotsMovedException e) {
             lanes.hindered(String.valueOf(e.getMessage()));
             return false;
         }
     }
 
-    /** @throws RuntimeException if nobody looks after the lanes any more, and why */
+    /** @throws RuntimeException the failure that ended the watching thread */
     void throwFailure() {
         RuntimeException why = failure;
         if (why != null) {

@@ -1,41 +1,40 @@
 package dev.lockstep.sync;
 
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.command.Words;
 import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.key.Slots;
+import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.outlet.CopyContext;
-import dev.lockstep.sync.internal.outlet.CopyMemory;
+import dev.lockstep.sync.internal.outlet.CopyNotes;
+import dev.lockstep.sync.internal.outlet.CopyNotes.Note;
+import dev.lockstep.sync.internal.outlet.CopyRecord;
 import dev.lockstep.sync.internal.outlet.KeyWalk;
-import dev.lockstep.sync.internal.outlet.Notes;
-import dev.lockstep.sync.internal.outlet.Notes.Note;
-import dev.lockstep.sync.internal.outlet.Outlet;
-import dev.lockstep.sync.internal.outlet.Outlets;
-import dev.lockstep.sync.internal.outlet.Replicated;
+import dev.lockstep.sync.internal.outlet.ReplicaWait;
+import dev.lockstep.sync.internal.outlet.TargetNode;
+import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.List;
-import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Prepares a target before a copy goes into it, with care for whoever owns it already. Confined to one thread. */
+/** Prepares a target for a copy, and protects the data that it already has. Confined to one thread. */
 final class TargetPreparation {
-    /* A copy begins anew when the target remembers nothing of one. That is so until it has been written down what is copied, and
-     * never again: so a process that was killed while it emptied the target empties it once more, when there is nothing to
-     * lose, and one that goes on finds what it has brought. What is emptied is gone on the replicas too before anything is
-     * written down, or else a failover could bring back what nobody would look for any more. */
+    /* A copy is new if the target has no record of one, which holds only until the selection is recorded. So a
+     * process that was killed while it flushed the target flushes it again, when there is nothing to lose, and a copy
+     * that resumes keeps its data. The flush reaches the replicas before the record is written. Otherwise a failover
+     * could bring back keys that nothing would remove. */
 
     private static final Logger LOG = LoggerFactory.getLogger(TargetPreparation.class);
 
-    /** Beyond so many, keys are not counted any further. */
+    /** Counting stops at so many keys. */
     private static final int MOST_COUNTED = 100_000;
-    /** Nor, if the number is only told, beyond so many thousands that are looked at. */
+    /** If the count is only for the listener, it also stops after so many pages of about 1,000 keys. */
     private static final int MOST_PAGES = 200;
 
     static final String ADVICE =
@@ -53,13 +52,11 @@ final class TargetPreparation {
     }
 
     /**
-     * Prepares it.
-     *
-     * @param remembered what the target knew when it was taken
-     * @return what of that the copy goes on from
+     * @param remembered the target's record when the lease was taken
+     * @return the record from which the copy resumes
      * @throws SyncException if the copy must not begin
      */
-    CopyMemory prepare(CopyMemory remembered) throws InterruptedException {
+    CopyRecord prepare(CopyRecord remembered) throws InterruptedException {
         boolean isAnother = remembered.isBegun() && !source.isSourceOf(remembered);
         if (remembered.isBegun() && remembered.source() == null && !remembered.continues(source.histories())) {
             LOG.info("The target does not say where its copy comes from; this source is taken for the same one");
@@ -70,13 +67,13 @@ final class TargetPreparation {
                 return remembered;
             }
         }
-        try (Outlets outlets = context.connect()) {
-            TargetStore store = new TargetStore(outlets, context.patience());
+        try (TargetNodes primaries = context.connect()) {
+            TargetStore store = new TargetStore(primaries);
             if (remembered.isBegun() && !isAnother) {
                 store.write(context.selection(), source.identity());
                 return remembered;
             }
-            Notes notes = new Notes(store);
+            CopyNotes notes = new CopyNotes(store);
             if (isAnother && !settings.acceptsLoss() && notes.read(Note.LOST) != null) {
                 throw new SyncException(
                         "The copy in the target was stopped because its source had lost its data, and this"
@@ -91,9 +88,9 @@ final class TargetPreparation {
                 return TargetStore.memory(store.records());
             }
             switch (settings.existing()) {
-                case REPLACE -> announce(outlets);
-                case FAIL -> checkEmpty(outlets, isAnother ? "a copy from another source has" : "no copy has");
-                case WIPE -> empty(outlets);
+                case REPLACE -> announce(primaries);
+                case FAIL -> checkEmpty(primaries, isAnother ? "a copy from another source has" : "no copy has");
+                case WIPE -> empty(primaries);
             }
             if (isAnother) {
                 LOG.warn(
@@ -103,34 +100,41 @@ final class TargetPreparation {
                 store.forgetCopy();
             }
             store.write(context.selection(), source.identity());
-            return CopyMemory.NOTHING;
-        } catch (Setback e) {
+            return CopyRecord.NOTHING;
+        } catch (RetryLaterException e) {
             throw new SyncException("The target could not be prepared: " + e.getMessage() + ". Start again", e);
         }
     }
 
-    private void announce(Outlets outlets) throws Setback, InterruptedException {
-        Counted counted = count(outlets, MOST_PAGES);
+    /** Deletes the records of a new copy that does not begin. A copy that had begun earlier keeps them, to resume later. */
+    void undo(CopyRecord before) throws InterruptedException {
+        if (!before.isBegun()) {
+            try (TargetNodes primaries = context.connect()) {
+                new TargetStore(primaries).forgetCopy();
+            } catch (RetryLaterException e) {
+                LOG.warn("The target still has records of a copy that did not begin: {}", e.getMessage());
+            }
+        }
+    }
+
+    private void announce(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+        Counted counted = count(primaries, MOST_PAGES);
         if (counted.keys > 0) {
             settings.listener().replaces(counted.keys);
         }
     }
 
-    private Counted count(Outlets outlets, int mostPages) throws Setback, InterruptedException {
+    private Counted count(TargetNodes primaries, int mostPages) throws RetryLaterException, InterruptedException {
         Counted counted = new Counted();
         KeyWalk walk = new KeyWalk(
-                outlets,
-                new KeyWalk.Scope(Slots.all(), context.selection(), -1),
-                KeyWalk.Wanted.ALL,
-                context.patience(),
-                counted);
+                primaries, new KeyWalk.Scope(SlotSets.all(), context.selection(), -1), KeyWalk.Wanted.ALL, counted);
         for (int page = 0; page < mostPages && counted.keys < MOST_COUNTED && walk.page(); page++) {
-            // on
+            // counted adds up the pages
         }
         return counted;
     }
 
-    /** What has been copied so far is what the target knows of the source: it cannot be less or more from now on. */
+    /** The selection cannot change, since the target has only the keys that were selected so far. */
     private void checkSame(@Nullable String before) {
         String objection = objection(before, context.selection());
         if (objection != null) {
@@ -138,7 +142,7 @@ final class TargetPreparation {
         }
     }
 
-    /** Why a target that remembers this selection cannot be gone on with under another one; null if it can. */
+    /** Why a copy with the recorded selection cannot resume with this one; null if it can. */
     static @Nullable String objection(@Nullable String remembered, Selection now) {
         String before = remembered == null ? Selection.ALL.toString() : remembered;
         return before.equals(now.toString())
@@ -147,19 +151,15 @@ final class TargetPreparation {
                         + " was asked for; expected the same";
     }
 
-    private void checkEmpty(Outlets outlets, String who) throws Setback, InterruptedException {
-        Counted counted = count(outlets, Integer.MAX_VALUE);
+    private void checkEmpty(TargetNodes primaries, String who) throws RetryLaterException, InterruptedException {
+        Counted counted = count(primaries, Integer.MAX_VALUE);
         if (counted.example != null) {
             throw new SyncException("The target has " + (counted.keys < MOST_COUNTED ? "" : "at least ")
-                    + number(counted.keys)
+                    + PreflightChecks.number(counted.keys)
                     + " keys already, such as '" + counted.example + "' (database " + counted.database
                     + "), and " + who + " brought them; expected none (--existing fail). Empty it, or begin with"
                     + " --existing replace, which removes what the source does not have, or --existing wipe");
         }
-    }
-
-    private static String number(long number) {
-        return String.format(Locale.ROOT, "%,d", number);
     }
 
     private static final class Counted implements KeyWalk.Step {
@@ -168,7 +168,7 @@ final class TargetPreparation {
         private int database;
 
         @Override
-        public void take(Replies node, Outlet outlet, int where, List<byte[]> page) {
+        public void take(Replies node, TargetNode primary, int where, List<byte[]> page) {
             if (example == null && !page.isEmpty()) {
                 example = KeyText.brief(page.get(0), 0, page.get(0).length);
                 database = where;
@@ -177,25 +177,25 @@ final class TargetPreparation {
         }
     }
 
-    private void empty(Outlets outlets) throws Setback, InterruptedException {
-        Replicated replicated = Replicated.by(outlets, context);
-        for (Outlet outlet : outlets.all()) {
-            Replies node = outlet.replies(context.patience());
-            boolean keepsOwner = outlet == outlets.of(0);
-            CompletableFuture<Reply> begun = node.send(Words.of("MULTI"));
-            CompletableFuture<Reply> queued = node.send(Words.of("FLUSHALL", "ASYNC"));
-            // Whose it is has to stay there, or else somebody else could take it now.
+    private void empty(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+        ReplicaWait replicated = ReplicaWait.by(primaries, context);
+        for (TargetNode primary : primaries.all()) {
+            Replies node = primary.replies();
+            boolean keepsOwner = primary == primaries.of(0);
+            CompletableFuture<Reply> begun = node.send(CommandWords.of("MULTI"));
+            CompletableFuture<Reply> queued = node.send(CommandWords.of("FLUSHALL", "ASYNC"));
+            // The lease must survive the flush, or another process could take the target now.
             List<CompletableFuture<Reply>> claim = (keepsOwner
                             ? context.ownership().claim()
-                            : List.<Words>of())
+                            : List.<CommandWords>of())
                     .stream().map(node::send).toList();
-            CompletableFuture<Reply> done = node.send(Words.of("EXEC"));
-            node.await(begun, Words.of("MULTI"));
-            node.await(queued, Words.of("FLUSHALL"));
+            CompletableFuture<Reply> done = node.send(CommandWords.of("EXEC"));
+            node.await(begun, CommandWords.of("MULTI"));
+            node.await(queued, CommandWords.of("FLUSHALL"));
             for (CompletableFuture<Reply> each : claim) {
-                node.await(each, Words.of("SET"));
+                node.await(each, CommandWords.of("SET"));
             }
-            node.await(done, Words.of("EXEC"));
+            node.await(done, CommandWords.of("EXEC"));
         }
         replicated.await(context::now);
     }

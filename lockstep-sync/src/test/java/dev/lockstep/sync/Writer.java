@@ -2,7 +2,7 @@ package dev.lockstep.sync;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.key.Slots;
+import dev.lockstep.topology.internal.KeySlot;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.api.StatefulRedisConnection;
@@ -51,7 +51,7 @@ final class Writer implements AutoCloseable {
         sendTo(bySlot.isEmpty() ? "" : words[keyAt], words);
     }
 
-    /** Sends a command to whoever has a key that need not be one of its words. */
+    /** Sends a command to the owner of a key, which need not be one of the command's words. */
     void sendTo(String key, String... words) {
         CommandArgs<String, String> arguments = new CommandArgs<>(StringCodec.UTF8);
         for (int i = 1; i < words.length; i++) {
@@ -59,7 +59,7 @@ final class Writer implements AutoCloseable {
         }
         StatefulRedisConnection<String, String> connection = bySlot.isEmpty()
                 ? first
-                : java.util.Objects.requireNonNull(bySlot.get(Slots.of(key.getBytes(StandardCharsets.UTF_8))));
+                : java.util.Objects.requireNonNull(bySlot.get(KeySlot.of(key.getBytes(StandardCharsets.UTF_8))));
         ProtocolKeyword name = new ProtocolKeyword() {
             @Override
             public byte[] getBytes() {

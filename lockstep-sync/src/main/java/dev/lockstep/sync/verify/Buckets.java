@@ -4,19 +4,17 @@ import dev.lockstep.sync.internal.key.HashKey;
 import dev.lockstep.sync.internal.key.SipHash;
 import java.util.BitSet;
 
-/**
- * The places where two large values differ, roughly: the sums of their elements by the last bits of their names. Not thread-safe.
- */
+/** Locates roughly where two large values differ, by summing their elements in buckets by name. Not thread-safe. */
 final class Buckets implements Elements {
 
     private static final int COUNT = 4096;
 
-    private final Tally[] buckets = new Tally[COUNT];
+    private final ValueDigest[] buckets = new ValueDigest[COUNT];
 
     Buckets(HashKey key) {
         SipHash hash = key.hash();
         for (int i = 0; i < COUNT; i++) {
-            buckets[i] = new Tally(hash);
+            buckets[i] = new ValueDigest(hash);
         }
     }
 
@@ -35,7 +33,7 @@ final class Buckets implements Elements {
         buckets[of(nameLow)].add(part, nameHigh, nameLow, bodyHigh, bodyLow);
     }
 
-    /** Those whose elements are not the same. */
+    /** The buckets whose elements differ. */
     BitSet differing(Buckets other) {
         BitSet differing = new BitSet(COUNT);
         for (int i = 0; i < COUNT; i++) {

@@ -6,10 +6,11 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.function.Function;
+import java.util.function.LongConsumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * One key being read on one side, round after round: its type and expiry, its size, then its value. Not thread-safe.
+ * Reads one key on one side, in rounds: its type and expiry, its size, then its value. Not thread-safe.
  *
  * @param <E> what takes the elements
  */
@@ -18,11 +19,11 @@ final class KeyReading<E extends Elements> {
     private static final Map<String, String> LENGTH =
             Map.of("list", "LLEN", "set", "SCARD", "hash", "HLEN", "zset", "ZCARD", "stream", "XLEN");
 
-    /** Elements that are told apart in one reading. */
+    /** How many elements one reading deduplicates. */
     private static final int SHARE = 200_000;
 
     private static final long SHORT = 64;
-    /** For a server that does not tell: pages are then of few elements. */
+    /** The assumed size of an element if the server does not report sizes. Pages then have few elements. */
     private static final long ELEMENT_BYTES = 4 << 10;
 
     private final byte[] key;
@@ -40,7 +41,7 @@ final class KeyReading<E extends Elements> {
     private long length;
     private long bytes;
     private @Nullable Content content;
-    private @Nullable Feed feed;
+    private @Nullable ElementHasher hasher;
     private E elements;
     private int share;
     private int shares;
@@ -64,7 +65,7 @@ final class KeyReading<E extends Elements> {
         return new KeyReading<>(key, hashKey, sinks, false);
     }
 
-    /** The same that has not begun. */
+    /** A new reading of the same key. */
     KeyReading<E> fresh() {
         return new KeyReading<>(key, hashKey, sinks, whole);
     }
@@ -73,13 +74,13 @@ final class KeyReading<E extends Elements> {
         return key;
     }
 
-    /** What to ask next, when all that was asked before has been answered; nothing once all was read. */
-    List<Ask> next(ServerTraits traits) {
+    /** The next commands, once the previous ones are answered; empty when everything was read. */
+    List<ReadCommand> next(ServerTraits traits) {
         if (type == null) {
             relative = !traits.absoluteExpiry();
             return List.of(
-                    Ask.of((text, depth, index) -> type = NodeReads.text(text), "TYPE", key),
-                    Ask.of(number(told -> expiry = told), relative ? "PTTL" : "PEXPIRETIME", key));
+                    ReadCommand.of((text, depth, index) -> type = ReadConnection.text(text), "TYPE", key),
+                    ReadCommand.of(number(told -> expiry = told), relative ? "PTTL" : "PEXPIRETIME", key));
         }
         if (!whole || isAbsent() || unreadable) {
             return List.of();
@@ -96,7 +97,7 @@ final class KeyReading<E extends Elements> {
                 return List.of();
             }
         }
-        List<Ask> asks = content.next();
+        List<ReadCommand> asks = content.next();
         if (!asks.isEmpty()) {
             return asks;
         }
@@ -112,27 +113,27 @@ final class KeyReading<E extends Elements> {
         return List.of();
     }
 
-    private List<Ask> again(ServerTraits traits) {
-        feed().into(new Distinct(elements, share, shares));
+    private List<ReadCommand> again(ServerTraits traits) {
+        hasher().into(new Distinct(elements, share, shares));
         content = content(String.valueOf(type), traits);
         return content.next();
     }
 
-    private List<Ask> sizes(String known) {
+    private List<ReadCommand> sizes(String known) {
         length = 1;
         bytes = 0;
-        List<Ask> asks = new ArrayList<>();
+        List<ReadCommand> asks = new ArrayList<>();
         String command = LENGTH.get(known);
         if (command != null) {
-            asks.add(Ask.of(number(told -> length = told), command, key));
+            asks.add(ReadCommand.of(number(told -> length = told), command, key));
         }
-        asks.add(Ask.ifAllowed(number(told -> bytes = told), "MEMORY", "USAGE", key));
+        asks.add(ReadCommand.ifAllowed(number(told -> bytes = told), "MEMORY", "USAGE", key));
         return asks;
     }
 
     private Content content(String known, ServerTraits traits) {
         Size size = new Size(length, bytes > 0 ? bytes : Math.max(1, length) * ELEMENT_BYTES);
-        Feed to = feed();
+        ElementHasher to = hasher();
         return switch (known) {
             case "string" -> new StringContent(key, to);
             case "list" -> new ListContent(key, size, to);
@@ -147,34 +148,30 @@ final class KeyReading<E extends Elements> {
         };
     }
 
-    private Feed feed() {
-        Feed made = feed;
+    private ElementHasher hasher() {
+        ElementHasher made = hasher;
         if (made == null) {
-            made = new Feed(hashKey, elements);
-            feed = made;
+            made = new ElementHasher(hashKey, elements);
+            hasher = made;
         }
         return made;
     }
 
-    private interface Told {
-        void number(long number);
-    }
-
-    private static Reply.Tokens number(Told told) {
-        return new Reply.Tokens() {
+    private static StreamedReply.Tokens number(LongConsumer consumer) {
+        return new StreamedReply.Tokens() {
             @Override
             public void text(@Nullable ByteBuffer text, int depth, int index) {
-                told.number(0); // a null: there is no such key any more
+                consumer.accept(0); // a null: there is no such key any more
             }
 
             @Override
             public void number(long number, int depth, int index) {
-                told.number(number);
+                consumer.accept(number);
             }
         };
     }
 
-    /** Whether the server's clock is wanted, around what is asked next. */
+    /** Whether the server's clock must be read before and after the next commands. */
     boolean wantsClock() {
         return type == null;
     }
@@ -185,12 +182,12 @@ final class KeyReading<E extends Elements> {
         expires = relative ? Expiry.in(expiry, before, after) : Expiry.at(expiry);
     }
 
-    /** About how much the next answers bring. */
+    /** The estimated size of the next replies. */
     long expectedBytes() {
         return content == null ? SHORT : content.expectedBytes();
     }
 
-    /** How many elements, of a string how many bytes, it has. */
+    /** How many elements were read; bytes for a string. */
     long told() {
         return content == null ? 0 : content.told();
     }
@@ -199,7 +196,6 @@ final class KeyReading<E extends Elements> {
         return elements;
     }
 
-    /** Without its content. */
     boolean isAbsent() {
         return KeyState.NONE.equals(type) || expiry == -2;
     }
@@ -216,12 +212,12 @@ final class KeyReading<E extends Elements> {
         return readAt;
     }
 
-    /** Whether it was read: not so if it kept changing its type or place, or is too large to be compared. */
+    /** False if the key kept changing its type or its node, or is too large to compare. */
     boolean isWhole() {
         return type != null && !unreadable;
     }
 
-    /** There is no such key, nor could there be. */
+    /** Marks the key as absent, because this side lacks its database. */
     void absent() {
         type = KeyState.NONE;
         readAt = Long.MIN_VALUE;

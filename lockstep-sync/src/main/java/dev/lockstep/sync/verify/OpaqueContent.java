@@ -4,10 +4,10 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/** The serialised form of a value whose type is not understood here. If two are alike the values are; if not, who knows. */
+/** The DUMP of a value of an unknown type. Equal dumps prove equal values; different dumps prove nothing. */
 final class OpaqueContent implements Content {
 
-    /** What is held at once at the most. */
+    /** The largest value that is read. */
     static final long MOST_BYTES = 64 << 20;
 
     /** The version and the checksum at the end of a serialised form. */
@@ -15,29 +15,29 @@ final class OpaqueContent implements Content {
 
     private final byte[] key;
     private final Size size;
-    private final Feed feed;
+    private final ElementHasher hasher;
     private boolean asked;
 
-    OpaqueContent(byte[] key, Size size, Feed feed) {
+    OpaqueContent(byte[] key, Size size, ElementHasher hasher) {
         this.key = key;
         this.size = size;
-        this.feed = feed;
+        this.hasher = hasher;
     }
 
     @Override
-    public List<Ask> next() {
+    public List<ReadCommand> next() {
         if (asked) {
             return List.of();
         }
         asked = true;
-        return List.of(Ask.of(this::take, "DUMP", key));
+        return List.of(ReadCommand.of(this::take, "DUMP", key));
     }
 
     private void take(@Nullable ByteBuffer bytes, int depth, int index) {
         if (bytes != null && bytes.remaining() > FOOTER_BYTES) {
             ByteBuffer payload = bytes.duplicate();
             payload.limit(payload.limit() - FOOTER_BYTES);
-            feed.position(0).body(payload).end(Part.VALUE);
+            hasher.position(0).body(payload).end(Part.VALUE);
         }
     }
 

@@ -1,18 +1,19 @@
 package dev.lockstep.sync.verify;
 
-import dev.lockstep.sync.internal.key.Slots;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.TopologyException;
 import dev.lockstep.topology.TopologyWatcher;
+import dev.lockstep.topology.internal.KeySlot;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisException;
 import io.lettuce.core.protocol.ProtocolVersion;
 import io.lettuce.core.resource.ClientResources;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -33,11 +34,11 @@ final class Side implements AutoCloseable {
     private final Deployment deployment;
     private final LongSupplier clock;
     private final RedisClient client;
-    /** Null for a replica that is read from as it is: it has neither shards nor a successor. */
+    /** Null for a single replica that is read directly: it has neither shards nor failovers. */
     private final @Nullable TopologyWatcher watcher;
 
     private final Set<Integer> databases = ConcurrentHashMap.newKeySet();
-    private final Map<Place, NodeReads> nodes = new HashMap<>();
+    private final Map<Place, ReadConnection> nodes = new HashMap<>();
     private boolean closed;
 
     private Side(
@@ -113,7 +114,7 @@ final class Side implements AutoCloseable {
         return clock;
     }
 
-    /** How long something that does not work is tried again. */
+    /** How long failures are retried. */
     Duration patience() {
         return deployment.timeout();
     }
@@ -138,19 +139,19 @@ final class Side implements AutoCloseable {
     /** The shard of each slot, or null where none is known. */
     @Nullable
     String[] owners() {
-        String[] owners = new String[Slots.COUNT];
+        String[] owners = new String[KeySlot.COUNT];
         if (watcher != null) {
             for (Shard shard : watcher.current().shards()) {
                 for (SlotRange range : shard.slots()) {
-                    java.util.Arrays.fill(owners, range.first(), range.last() + 1, shard.name());
+                    Arrays.fill(owners, range.first(), range.last() + 1, shard.name());
                 }
             }
         }
         return owners;
     }
 
-    /** A connection to whoever is the primary of a shard now. */
-    NodeReads primary(String shard, int database) throws InterruptedException {
+    /** A connection to the current primary of a shard. */
+    ReadConnection primary(String shard, int database) throws InterruptedException {
         return node(addressOf(shard), database);
     }
 
@@ -166,27 +167,27 @@ final class Side implements AutoCloseable {
         throw new RedisException("the shard " + name + " has no primary");
     }
 
-    /** Where a key is. */
+    /** The primary that owns a key. */
     NodeAddress route(byte[] key) {
         if (watcher == null) {
             return deployment.seeds().get(0);
         }
         List<Shard> shards = watcher.current().shards();
-        Shard shard = isCluster() ? watcher.current().shardOf(Slots.of(key)) : shards.get(0);
+        Shard shard = isCluster() ? watcher.current().shardOf(KeySlot.of(key)) : shards.get(0);
         if (shard == null || shard.primary() == null) {
             throw new RedisException(
-                    isCluster() ? "no primary is known for slot " + Slots.of(key) : "no primary is known");
+                    isCluster() ? "no primary is known for slot " + KeySlot.of(key) : "no primary is known");
         }
         return shard.primary().address();
     }
 
-    /** The address by which a server is reached that others name so. */
+    /** Translates an address that a server announced into one that this process can reach. */
     NodeAddress translated(NodeAddress told) {
         NodeAddress reached = deployment.addressTranslation().apply(told);
         return watcher == null ? reached : watcher.known(reached);
     }
 
-    /** A server did not do as expected: whoever watches the deployment looks at it. */
+    /** Makes the watcher check a server that behaved unexpectedly. */
     void suspect(NodeAddress node, String why) {
         if (watcher != null) {
             watcher.suspect(node, why);
@@ -198,23 +199,23 @@ final class Side implements AutoCloseable {
      *
      * @throws RedisException if it cannot be made
      */
-    NodeReads node(NodeAddress address, int database) throws InterruptedException {
+    ReadConnection node(NodeAddress address, int database) throws InterruptedException {
         Place place = new Place(address, database);
         synchronized (nodes) {
-            NodeReads known = nodes.get(place);
+            ReadConnection known = nodes.get(place);
             if (known != null && known.isOpen()) {
                 return known;
             }
             if (closed) {
                 throw new RedisException("the comparison has ended");
             }
-            NodeReads made = NodeReads.open(client, deployment, address, database);
+            ReadConnection made = ReadConnection.open(client, deployment, address, database);
             nodes.put(place, made);
             return made;
         }
     }
 
-    /** Gives up the connections to one database. */
+    /** Closes the connections to one database. */
     void leave(int database) {
         synchronized (nodes) {
             nodes.entrySet().removeIf(entry -> {
@@ -229,13 +230,13 @@ final class Side implements AutoCloseable {
 
     @Override
     public void close() {
-        List<NodeReads> open;
+        List<ReadConnection> open;
         synchronized (nodes) {
             closed = true;
             open = new ArrayList<>(nodes.values());
             nodes.clear();
         }
-        open.forEach(NodeReads::close);
+        open.forEach(ReadConnection::close);
         if (watcher != null) {
             watcher.close();
         }

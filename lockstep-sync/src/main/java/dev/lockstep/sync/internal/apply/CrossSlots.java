@@ -1,21 +1,22 @@
 package dev.lockstep.sync.internal.apply;
 
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Effect;
 import dev.lockstep.sync.internal.command.ExpectedReply;
 import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.command.Words;
-import dev.lockstep.sync.internal.outlet.Checkpoint;
+import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.outlet.Libraries;
-import dev.lockstep.sync.internal.outlet.Outlet;
-import dev.lockstep.sync.internal.outlet.Outlets;
 import dev.lockstep.sync.internal.outlet.Sweep;
+import dev.lockstep.sync.internal.outlet.TargetNode;
+import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.trouble.KeyDiffers;
-import dev.lockstep.sync.internal.trouble.Obstacle;
-import dev.lockstep.sync.internal.trouble.Setback;
-import java.nio.charset.StandardCharsets;
-import java.time.Duration;
+import dev.lockstep.sync.internal.trouble.KeyDiffersException;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashMap;
@@ -24,108 +25,115 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 
-/**
- * The carrying out of what concerns several slots of the target at once, such as a key that is renamed into another slot.
- * Confined to one thread.
- */
+/** Applies commands that concern several slots of the target, such as a RENAME into another slot. Confined to one thread. */
 public final class CrossSlots {
-    /* A target commits one slot at a time. So such a step is taken in parts, each with a checkpoint of its own, in an order
-     * in which nothing is ever missing: first what is written is made, from what the target itself holds, then what is gone
-     * is removed. Everything before the step has been applied to its slots by then, and nothing behind it is, so what is read
-     * there is what the source had. If it breaks off between two parts, the checkpoints say which have been taken; the others
-     * find what they need where it was.
+    /* A target commits one slot at a time. So such a step is applied in parts, each with its own checkpoint, in an order that never
+     * loses data: first the destination is written from what the target holds, then the origin is removed. At that time the slots
+     * hold everything before the step and nothing after it, so they have the values that the source had. After a crash between two
+     * parts, the checkpoints say which parts are done. The others still find their input.
      *
-     * What another slot has to give travels as DUMP gives it, under a name of ours in the slot where it is needed, for no
-     * longer than the transaction. A reader may see one part and not yet the other. */
+     * A value from another slot is moved by DUMP and RESTORE to a temporary key in the slot that needs it. That key lasts only for
+     * the transaction. A reader of the target may see one part without the other. */
 
-    /** The parts of one step, as they are taken. */
+    /** Tracks and commits the parts of one step. */
     interface Parts {
-        /** Goes on to the next part; false if its slot holds it already. */
+        /** Advances to the next part; false if its slot holds it already. */
         boolean next(int slot);
 
-        /** Whether a slot holds the part at hand, or what comes behind it. */
+        /** Whether a slot holds the current part, or a later one. */
         boolean isPast(int slot);
 
-        /** Commits the part at hand. */
-        void commit(int slot, List<TargetCommand> commands) throws Setback, InterruptedException;
+        /** Commits the current part, and waits for that. */
+        void commit(int slot, List<TargetCommand> commands) throws RetryLaterException, InterruptedException;
 
-        /** Has the part at hand committed before anything that comes behind it in its slot. */
+        /** Queues the current part, ahead of everything later in its slot. */
         void commitLater(int slot, List<TargetCommand> commands);
     }
 
-    private final Outlets outlets;
+    private final TargetNodes primaries;
     private final Supplier<BitSet> slots;
     private final Selection selection;
-    private final Duration patience;
     private final Libraries libraries;
 
     /** @param slots of the source shard, as it has them now */
-    public CrossSlots(
-            Outlets outlets, Supplier<BitSet> slots, Selection selection, Duration patience, Libraries libraries) {
+    public CrossSlots(TargetNodes primaries, Supplier<BitSet> slots, Selection selection, Libraries libraries) {
         this.selection = selection;
         this.libraries = libraries;
-        this.outlets = outlets;
+        this.primaries = primaries;
         this.slots = slots;
-        this.patience = patience;
     }
 
-    void apply(Plan.Step.Crossing step, Parts parts) throws Setback, InterruptedException {
-        Effect effect = step.effect();
-        if (effect instanceof Effect.Relocation relocation) {
-            relocate(relocation, parts);
-        } else if (effect instanceof Effect.Transfer transfer) {
-            transfer(transfer, parts);
-        } else if (effect instanceof Effect.Computation computation) {
-            compute(computation, parts);
-        } else if (effect instanceof Effect.Flush flush) {
-            flush(slots.get(), flush.allDatabases() ? -1 : step.database(), parts);
-        } else if (effect instanceof Effect.FlushSlots flush) {
-            BitSet some = new BitSet();
-            flush.slots().forEach(range -> some.set(range.first(), range.last() + 1));
-            some.and(slots.get());
-            flush(some, -1, parts);
-        } else if (effect instanceof Effect.Functions functions) {
-            libraries.changed();
-            for (Outlet outlet : outlets.all()) {
-                change(functions, outlet);
+    void apply(Plan.Step.Crossing step, Parts parts) throws RetryLaterException, InterruptedException {
+        step.effect().acceptAcross(new Effect.AcrossVisitor() {
+            @Override
+            public void visit(Effect.Relocation relocation) throws RetryLaterException, InterruptedException {
+                relocate(relocation, parts);
             }
-        } else {
-            throw new IllegalStateException("Sync cannot apply " + effect);
-        }
+
+            @Override
+            public void visit(Effect.Transfer transfer) throws RetryLaterException, InterruptedException {
+                transfer(transfer, parts);
+            }
+
+            @Override
+            public void visit(Effect.Computation computation) throws RetryLaterException, InterruptedException {
+                compute(computation, parts);
+            }
+
+            @Override
+            public void visit(Effect.Flush flush) throws RetryLaterException, InterruptedException {
+                flush(slots.get(), flush.allDatabases() ? -1 : step.database(), parts);
+            }
+
+            @Override
+            public void visit(Effect.FlushSlots flush) throws RetryLaterException, InterruptedException {
+                BitSet some = SlotSets.of(flush.slots());
+                some.and(slots.get());
+                flush(some, -1, parts);
+            }
+
+            @Override
+            public void visit(Effect.Functions functions) throws RetryLaterException, InterruptedException {
+                libraries.changed();
+                for (TargetNode primary : primaries.all()) {
+                    change(functions, primary);
+                }
+            }
+        });
     }
 
-    /** What holds something that came behind the flush has been flushed; what does not may be flushed again. */
-    private void flush(BitSet which, int database, Parts parts) throws Setback, InterruptedException {
+    /** A slot that holds a later write has been flushed already. Any other slot can safely be flushed again. */
+    private void flush(BitSet which, int database, Parts parts) throws RetryLaterException, InterruptedException {
         parts.next(0);
         BitSet left = (BitSet) which.clone();
         for (int slot = left.nextSetBit(0); slot >= 0; slot = left.nextSetBit(slot + 1)) {
-            if (parts.isPast(outlets.isSharded() ? slot : 0)) {
+            if (parts.isPast(primaries.isSharded() ? slot : 0)) {
                 left.clear(slot);
             }
         }
-        new Sweep(outlets, left, selection, patience).all(database);
+        new Sweep(primaries, left, selection).all(database);
     }
 
-    /** A slot that has to give something must not have gone on without that. */
+    /** A slot that supplies a value must not be past this step, since the value may have changed. */
     private static void present(Parts parts, int slot) {
         if (parts.isPast(slot)) {
-            throw new KeyDiffers("a failover of the target took back what had come from another slot");
+            throw new KeyDiffersException("a failover of the target took back what had come from another slot");
         }
     }
 
-    private void relocate(Effect.Relocation relocation, Parts parts) throws Setback, InterruptedException {
+    private void relocate(Effect.Relocation relocation, Parts parts) throws RetryLaterException, InterruptedException {
         Effect.SlotKey from = relocation.from();
         Effect.SlotKey to = relocation.to();
         if (parts.next(to.slot())) {
             present(parts, from.slot());
             Replies node = at(from.slot());
             long clock = node.expiries().clock(node);
-            Words expiry = node.expiries().about(from.bytes());
+            CommandWords expiry = node.expiries().about(from.bytes());
             CompletableFuture<Reply> expires = node.send(expiry);
             byte[] value = Replies.bytes(node.ask(dump(from.bytes())));
             long time = node.expiries().of(node.await(expires, expiry), clock);
             if (value == null) {
-                throw new KeyDiffers("the key that is renamed or copied is not there");
+                throw new KeyDiffersException("the key that is renamed or copied is not there");
             }
             parts.commit(
                     to.slot(),
@@ -142,7 +150,7 @@ public final class CrossSlots {
         }
     }
 
-    private void transfer(Effect.Transfer transfer, Parts parts) throws Setback, InterruptedException {
+    private void transfer(Effect.Transfer transfer, Parts parts) throws RetryLaterException, InterruptedException {
         if (parts.next(transfer.toSlot())) {
             present(parts, transfer.fromSlot());
             byte[] element = transfer.element();
@@ -150,7 +158,7 @@ public final class CrossSlots {
                 element = Replies.bytes(at(transfer.fromSlot()).ask(transfer.peek()));
             }
             if (element == null) {
-                throw new KeyDiffers("there is nothing to be moved from one list to another");
+                throw new KeyDiffersException("there is nothing to be moved from one list to another");
             }
             parts.commit(transfer.toSlot(), List.of(new TargetCommand(0, transfer.put(element), ExpectedReply.ANY)));
         }
@@ -159,14 +167,14 @@ public final class CrossSlots {
         }
     }
 
-    private void compute(Effect.Computation computation, Parts parts) throws Setback, InterruptedException {
+    private void compute(Effect.Computation computation, Parts parts) throws RetryLaterException, InterruptedException {
         if (!parts.next(computation.slot())) {
             return;
         }
         List<TargetCommand> commands = new ArrayList<>();
         List<TargetCommand> removals = new ArrayList<>();
         Map<Integer, byte[]> names = new HashMap<>();
-        Words words = computation.words();
+        CommandWords words = computation.words();
         List<CompletableFuture<Reply>> values = new ArrayList<>();
         for (int place : computation.strangers()) {
             present(parts, words.slot(place));
@@ -174,7 +182,7 @@ public final class CrossSlots {
         }
         for (int i = 0; i < values.size(); i++) {
             int place = computation.strangers().get(i);
-            byte[] name = ascii(Checkpoint.key(computation.slot()) + ":copy:" + place);
+            byte[] name = ascii(OwnKeys.checkpoints(computation.slot()) + ":copy:" + place);
             byte[] value = Replies.bytes(at(words.slot(place)).await(values.get(i), dump(words.bytes(place))));
             names.put(place, name);
             if (value != null) {
@@ -187,10 +195,11 @@ public final class CrossSlots {
         parts.commit(computation.slot(), commands);
     }
 
-    private void change(Effect.Functions functions, Outlet outlet) throws Setback, InterruptedException {
+    private void change(Effect.Functions functions, TargetNode primary)
+            throws RetryLaterException, InterruptedException {
         try {
-            outlet.replies(patience).ask(functions.words());
-        } catch (Obstacle e) {
+            primary.replies().ask(functions.words());
+        } catch (OperatorNeededException e) {
             if (!functions.mayFail()) {
                 throw e;
             }
@@ -198,18 +207,14 @@ public final class CrossSlots {
     }
 
     private Replies at(int slot) {
-        return outlets.of(slot).replies(patience);
+        return primaries.of(slot).replies();
     }
 
-    private static Words dump(byte[] key) {
-        return Words.of(ascii("DUMP"), key);
+    private static CommandWords dump(byte[] key) {
+        return CommandWords.of(ascii("DUMP"), key);
     }
 
     private static TargetCommand applied(byte[]... words) {
-        return new TargetCommand(0, Words.of(words), ExpectedReply.ANY);
-    }
-
-    private static byte[] ascii(String text) {
-        return text.getBytes(StandardCharsets.US_ASCII);
+        return new TargetCommand(0, CommandWords.of(words), ExpectedReply.ANY);
     }
 }

@@ -1,44 +1,45 @@
 package dev.lockstep.sync.internal.apply;
 
-import dev.lockstep.sync.internal.command.Words;
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.key.SlotTags;
-import dev.lockstep.sync.internal.outlet.Replicated;
+import dev.lockstep.sync.internal.outlet.ReplicaWait;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.trouble.Obstacle;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.function.LongSupplier;
 
-/** Keeps, in the target, the keys of one source shard that are in doubt. Confined to one thread. */
+/**
+ * Stores the {@link KeysInDoubt} of one source shard in the target. Confined to one thread.
+ *
+ * <p>Each member of the set {@link OwnKeys#DOUBTS} is the number of the source shard, the database and the key.
+ */
 public final class DoubtStore {
-
-    /** A set of texts: the number of the source shard, the database, the key. */
-    public static final String KEY = OwnKeys.PREFIX + "{" + SlotTags.of(0) + "}:doubts";
 
     private static final int TOGETHER = 1_000;
 
     private final Replies records;
-    private final Replicated replicated;
+    private final ReplicaWait replicated;
     private final LongSupplier clock;
     private final byte[] lane;
 
-    /** @param records of the node that keeps them */
-    public DoubtStore(Replies records, Replicated replicated, LongSupplier clock, int lane) {
+    public DoubtStore(Replies records, ReplicaWait replicated, LongSupplier clock, int lane) {
         this.records = records;
         this.replicated = replicated;
         this.clock = clock;
-        this.lane = (lane + " ").getBytes(StandardCharsets.US_ASCII);
+        this.lane = ascii(lane + " ");
     }
 
-    public List<DatabaseKey> read() throws Setback, InterruptedException {
+    public List<DatabaseKey> read() throws RetryLaterException, InterruptedException {
         List<DatabaseKey> keys = new ArrayList<>();
-        for (Reply each : Replies.elements(records.ask(Words.of("SMEMBERS", KEY)))) {
+        for (Reply each : Replies.elements(records.ask(CommandWords.of("SMEMBERS", OwnKeys.DOUBTS)))) {
             byte[] text = Replies.bytes(each);
             if (text != null && Arrays.mismatch(text, lane) == lane.length) {
                 keys.add(parse(text));
@@ -58,13 +59,14 @@ public final class DoubtStore {
                     Integer.parseInt(database),
                     Arrays.copyOfRange(text, Math.min(space + 1, text.length), text.length));
         } catch (NumberFormatException e) {
-            throw new Obstacle("The set " + KEY + " in the target has a member that no copy has written. Delete the"
-                    + " keys that begin with " + OwnKeys.PREFIX + " for a new full copy");
+            throw new OperatorNeededException(
+                    "The set " + OwnKeys.DOUBTS + " in the target has a member that no copy has written. Delete the"
+                            + " keys that begin with " + OwnKeys.PREFIX + " for a new full copy");
         }
     }
 
     private byte[] text(DatabaseKey key) {
-        byte[] database = (key.database() + " ").getBytes(StandardCharsets.US_ASCII);
+        byte[] database = ascii(key.database() + " ");
         byte[] text =
                 Arrays.copyOf(lane, lane.length + database.length + key.name().remaining());
         System.arraycopy(database, 0, text, lane.length, database.length);
@@ -74,8 +76,8 @@ public final class DoubtStore {
         return text;
     }
 
-    /** Remembers what has come into doubt, so that neither a crash nor a failover of the target forgets it. */
-    void keep(Doubts doubts) throws Setback, InterruptedException {
+    /** Stores the new keys in doubt, so that they survive a crash and a failover of the target. */
+    void keep(KeysInDoubt doubts) throws RetryLaterException, InterruptedException {
         List<DatabaseKey> some = doubts.unwritten();
         if (!some.isEmpty()) {
             change("SADD", some);
@@ -83,21 +85,21 @@ public final class DoubtStore {
         }
     }
 
-    /** These are in doubt no more, and what they are was written before. */
-    public void forget(List<DatabaseKey> mended) throws Setback, InterruptedException {
-        if (!mended.isEmpty()) {
+    /** Removes repaired keys from the set, once the replicas have their new values. */
+    public void forget(List<DatabaseKey> repaired) throws RetryLaterException, InterruptedException {
+        if (!repaired.isEmpty()) {
             replicated.await(clock);
-            change("SREM", mended);
+            change("SREM", repaired);
         }
     }
 
-    private void change(String command, List<DatabaseKey> keys) throws Setback, InterruptedException {
+    private void change(String command, List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
         for (int from = 0; from < keys.size(); from += TOGETHER) {
             List<byte[]> words = new ArrayList<>();
-            words.add(command.getBytes(StandardCharsets.US_ASCII));
-            words.add(KEY.getBytes(StandardCharsets.US_ASCII));
+            words.add(ascii(command));
+            words.add(ascii(OwnKeys.DOUBTS));
             keys.subList(from, Math.min(keys.size(), from + TOGETHER)).forEach(key -> words.add(text(key)));
-            records.ask(Words.of(words.toArray(byte[][]::new)));
+            records.ask(CommandWords.of(words.toArray(byte[][]::new)));
         }
     }
 }

@@ -1,14 +1,15 @@
 package dev.lockstep.sync.internal.apply;
 
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.SearchCommands;
 import dev.lockstep.sync.internal.command.Unit;
-import dev.lockstep.sync.internal.command.Words;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.source.SourceReader;
-import dev.lockstep.sync.internal.trouble.Setback;
-import java.nio.charset.StandardCharsets;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.HashMap;
@@ -19,18 +20,14 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the source says of commands that are not known here: what they are called, if its configuration renames them, and which keys
- * they have, if they are of a module or of a later release. Confined to one thread.
+ * Asks the source about commands that sync does not know: for the default name of a renamed command, and for the keys of a command
+ * of a module or a later release. Confined to one thread.
  */
 public final class ForeignCommands {
-    /* Where a server knows the places of a command's keys, it is asked once for each name; where they depend on the other words, for
-     * each command. What the command does to its keys nobody says: they are in doubt, and copied by themselves. */
+    /* If the positions of a command's keys are fixed, the source is asked once for each name, else once for each command. No server
+     * says what the command does to its keys, so they are in doubt and are copied one by one. */
 
-    /**
-     * What the source says of a name.
-     *
-     * @param called as the command is called by default; a server tells that whatever its configuration has made of it
-     */
+    /** The reply to COMMAND INFO. {@code called} is the default name, which a server reports even for a renamed command. */
     private record Facts(String called, Places places) {}
 
     /** As the server counts: from 1, and a last one below 0 from the end. */
@@ -44,17 +41,17 @@ public final class ForeignCommands {
     private final Consumer<String> leftOut;
     private final Map<String, Facts> known = new HashMap<>();
 
-    /** @param leftOut told, for people, of what is not copied */
+    /** @param leftOut receives a warning for each command that is not copied */
     public ForeignCommands(SourceReader source, Consumer<String> leftOut) {
         this.source = source;
         this.leftOut = leftOut;
     }
 
-    /** The same unit, its commands under the names that they have by default. */
-    Unit underDefaultNames(Unit unit) throws Setback, InterruptedException {
+    /** The same unit with the default name of each command. */
+    Unit underDefaultNames(Unit unit) throws RetryLaterException, InterruptedException {
         Unit named = unit;
         for (int i = 0; i < unit.count(); i++) {
-            Words words = unit.command(i);
+            CommandWords words = unit.command(i);
             if (ReplicatedCommand.of(words) == null && SearchCommands.called(words) == null) {
                 String called = factsOf(words.name()).called();
                 named = called.equals(words.name()) ? named : named.with(i, words.with(0, ascii(called)));
@@ -63,9 +60,9 @@ public final class ForeignCommands {
         return named;
     }
 
-    /** The keys of a command, none if it surely changes none; null if the source does not know it either, or it names none. */
+    /** The keys of a command; empty if it is known to change none; null if the source cannot name any. */
     @Nullable
-    List<byte[]> keys(Words words) throws Setback, InterruptedException {
+    List<byte[]> keys(CommandWords words) throws RetryLaterException, InterruptedException {
         ReplicatedCommand command = ReplicatedCommand.of(words);
         if (command != null) {
             return Arrays.stream(command.keys().of(words))
@@ -92,7 +89,7 @@ public final class ForeignCommands {
         return keys;
     }
 
-    private Facts factsOf(String name) throws Setback, InterruptedException {
+    private Facts factsOf(String name) throws RetryLaterException, InterruptedException {
         Facts facts = known.get(name);
         if (facts == null) {
             facts = ask(name);
@@ -101,8 +98,8 @@ public final class ForeignCommands {
         return facts;
     }
 
-    private Facts ask(String name) throws Setback, InterruptedException {
-        List<Reply> told = Replies.elements(source.ask(Words.of("COMMAND", "INFO", name)));
+    private Facts ask(String name) throws RetryLaterException, InterruptedException {
+        List<Reply> told = Replies.elements(source.ask(CommandWords.of("COMMAND", "INFO", name)));
         List<Reply> facts = told.isEmpty() ? List.of() : Replies.elements(told.get(0));
         if (facts.size() < 6) {
             return new Facts(name, NONE);
@@ -116,24 +113,20 @@ public final class ForeignCommands {
     }
 
     private static int number(Reply reply) {
-        return reply instanceof Reply.Count count ? (int) count.value() : 0;
+        return (int) Replies.number(reply, 0);
     }
 
-    private @Nullable List<byte[]> keysOfOne(Words words) throws Setback, InterruptedException {
+    private @Nullable List<byte[]> keysOfOne(CommandWords words) throws RetryLaterException, InterruptedException {
         byte[][] question = new byte[words.count() + 2][];
         question[0] = COMMAND;
         question[1] = GETKEYS;
         for (int i = 0; i < words.count(); i++) {
             question[i + 2] = words.bytes(i);
         }
-        List<byte[]> keys = Replies.elements(source.ask(Words.of(question))).stream()
+        List<byte[]> keys = Replies.elements(source.ask(CommandWords.of(question))).stream()
                 .map(Replies::bytes)
                 .filter(key -> key != null)
                 .toList();
         return keys.isEmpty() ? null : keys;
-    }
-
-    private static byte[] ascii(String text) {
-        return text.getBytes(StandardCharsets.US_ASCII);
     }
 }

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.apply;
 
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Effect;
 import dev.lockstep.sync.internal.command.EffectDecision;
 import dev.lockstep.sync.internal.command.ExpectedReply;
@@ -9,20 +10,15 @@ import dev.lockstep.sync.internal.command.SelectionDecision;
 import dev.lockstep.sync.internal.command.SlotCommand;
 import dev.lockstep.sync.internal.command.TargetShape;
 import dev.lockstep.sync.internal.command.Unit;
-import dev.lockstep.sync.internal.command.Words;
 import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.outlet.Checkpoint;
 import dev.lockstep.sync.internal.outlet.ExpiryGrace;
-import dev.lockstep.sync.internal.outlet.Ownership;
-import dev.lockstep.sync.internal.outlet.Replicated;
-import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.rdb.DumpPayload;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.spool.ArrivalTimes;
-import dev.lockstep.sync.internal.trouble.Obstacle;
-import dev.lockstep.sync.internal.trouble.Setback;
-import dev.lockstep.sync.internal.trouble.SourceMoved;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.trouble.SlotsMovedException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -31,14 +27,10 @@ import java.util.OptionalLong;
 import java.util.Set;
 import java.util.function.LongSupplier;
 
-/** Decides how units are carried out on one target. Confined to one thread. */
+/** Decides how units are applied to one target. Confined to one thread. */
 public final class Planner {
 
-    /** Keys that the copy itself has in database 0, and that have to stay there. */
-    private static final List<String> OWN_KEYS = List.of(
-            Checkpoint.key(0), TargetStore.RECORDS, Ownership.KEY, Ownership.EPOCHS, Replicated.key(0), DoubtStore.KEY);
-
-    /** What expires here is a field of a hash. A payload of RESTORE has such times without grace too. */
+    /** These set expiry times of hash fields, which get no grace. Nor do those in the payload of a RESTORE. */
     private static final Set<ReplicatedCommand> OF_FIELDS =
             Set.of(ReplicatedCommand.HPEXPIREAT, ReplicatedCommand.HSETEX);
 
@@ -49,14 +41,13 @@ public final class Planner {
     private final Selection selection;
     private final LongSupplier wallClock;
     private final ArrivalTimes arrivals;
-    /** What was asked last; most units are in the same part as the one before. */
+    /** The result of the last lookup. Most units are in the same part as the one before. */
     private ArrivalTimes.Part arrived = new ArrivalTimes.Part(0, OptionalLong.empty());
 
     private boolean graceful;
 
     /**
-     * @param format in which the target writes values itself
-     * @param selection what is copied
+     * @param format the target's own RDB format
      * @param wallClock milliseconds since 1970
      * @param arrivals of the stream
      */
@@ -69,7 +60,7 @@ public final class Planner {
         this.wallClock = wallClock;
     }
 
-    /** Whether times of expiry are written with {@link ExpiryGrace#GRACE grace} from now on. */
+    /** Whether expiry times are written with {@link ExpiryGrace#GRACE grace} from now on. */
     public void graceful(boolean on) {
         graceful = on;
     }
@@ -78,109 +69,200 @@ public final class Planner {
         return graceful;
     }
 
-    /** Who takes care of commands that cannot be carried out, as they are not known here or not to the target. */
+    /** Handles commands that sync or the target does not know. */
     @FunctionalInterface
     interface Others {
-        /** Whether somebody does, so that the command itself is left out. */
-        boolean take(int database, Words command) throws Setback, InterruptedException;
+        /** Returns whether it has handled the command, which is then skipped. */
+        boolean take(int database, CommandWords command) throws RetryLaterException, InterruptedException;
     }
 
-    /**
-     * Decides on a unit.
-     *
-     * @throws Obstacle if it has something that cannot be carried out
-     */
-    Plan plan(Unit unit, Others others) throws Setback, InterruptedException {
+    /** @throws OperatorNeededException if the unit has a command that cannot be applied */
+    Plan plan(Unit unit, Others others) throws RetryLaterException, InterruptedException {
         if (unit.to() > arrived.to()) {
             arrived = arrivals.of(unit.to());
         }
         long sentAt = arrived.at().isPresent() ? arrived.at().getAsLong() : wallClock.getAsLong();
-        List<Plan.Step> steps = new ArrayList<>();
-        Map<Integer, List<TargetCommand>> local = new LinkedHashMap<>();
-        for (int i = 0; i < unit.count(); i++) {
-            int database = unit.database(i);
-            SelectionDecision.Left left = SelectionDecision.of(unit.command(i), database, selection);
-            Words words = left.words();
-            Effect effect = left.refusal() != null
-                    ? new Effect.Refused(left.refusal())
-                    : words == null ? new Effect.Nothing() : EffectDecision.of(words, database, target, sentAt);
-            if (effect instanceof Effect.OneSlot one && left.mayFindIt()) {
-                add(local, one.command(), database, ExpectedReply.ANY);
-            } else if (effect instanceof Effect.OneSlot one) {
-                add(local, one.command(), database);
-            } else if (effect instanceof Effect.Import one) {
-                add(local, one.command(), database);
-            } else if (effect instanceof Effect.ToDatabase one) {
-                add(local, one.command(), database);
-            } else if (effect instanceof Effect.Split split) {
-                for (SlotCommand command : split.commands()) {
-                    add(local, command, database);
-                }
-            } else if (effect instanceof Effect.SwapDatabases swap) {
-                swap(local.computeIfAbsent(0, slot -> new ArrayList<>()), swap);
-            } else if (effect instanceof Effect.Unsaid unsaid) {
-                if (!others.take(database, unsaid.words())) {
-                    throw stop(unit, unsaid.reason());
-                }
-            } else if (effect instanceof Effect.Refused refused) {
-                throw stop(unit, refused.reason());
-            } else if (effect instanceof Effect.SlotNews) {
-                throw new SourceMoved("the source moves whole slots at once (offset " + unit.to() + ")");
-            } else if (!(effect instanceof Effect.Nothing || effect instanceof Effect.Message)) {
-                if (!local.isEmpty()) {
-                    steps.add(new Plan.Step.Local(local));
-                    local = new LinkedHashMap<>();
-                }
-                steps.add(new Plan.Step.Crossing(
-                        effect instanceof Effect.Functions functions ? restored(functions) : effect, database));
-            }
-        }
-        if (!local.isEmpty()) {
-            steps.add(new Plan.Step.Local(local));
-        }
-        return new Plan(steps);
+        return new Steps(unit, others).plan(sentAt);
     }
 
-    private static Obstacle stop(Unit before, String reason) {
-        return new Obstacle("The copy stops before offset " + before.to() + " of the source's stream: " + reason);
-    }
-
-    /** Whether nobody knows when the unit was sent that was planned last: it had waited before it arrived. */
+    /** Whether it is unknown when the source sent the last planned unit, because it was delayed before it arrived. */
     boolean isOfUnknownTime() {
         return arrived.at().isEmpty();
     }
 
-    private void add(Map<Integer, List<TargetCommand>> local, SlotCommand command, int database) {
-        add(local, command, database, command.reply());
+    /** Gathers the steps of one unit, effect by effect. */
+    private final class Steps implements Effect.Visitor {
+
+        private final Unit unit;
+        private final Others others;
+        private final List<Plan.Step> steps = new ArrayList<>();
+        private Map<Integer, List<TargetCommand>> local = new LinkedHashMap<>();
+
+        // Of the command that is being visited.
+        private int database;
+        private boolean mayFindIt;
+
+        Steps(Unit unit, Others others) {
+            this.unit = unit;
+            this.others = others;
+        }
+
+        Plan plan(long sentAt) throws RetryLaterException, InterruptedException {
+            for (int i = 0; i < unit.count(); i++) {
+                database = unit.database(i);
+                SelectionDecision.Left left = SelectionDecision.of(unit.command(i), database, selection);
+                if (left.refusal() != null) {
+                    throw stop(left.refusal());
+                }
+                if (left.words() != null) {
+                    mayFindIt = left.mayFindIt();
+                    EffectDecision.of(left.words(), database, target, sentAt).accept(this);
+                }
+            }
+            endLocal();
+            return new Plan(steps);
+        }
+
+        @Override
+        public void visit(Effect.OneSlot one) {
+            add(one.command(), mayFindIt ? ExpectedReply.ANY : one.command().reply());
+        }
+
+        @Override
+        public void visit(Effect.Import one) {
+            add(one.command(), one.command().reply());
+        }
+
+        @Override
+        public void visit(Effect.ToDatabase one) {
+            add(one.command(), one.command().reply());
+        }
+
+        @Override
+        public void visit(Effect.Split split) {
+            split.commands().forEach(command -> add(command, command.reply()));
+        }
+
+        @Override
+        public void visit(Effect.SwapDatabases swap) {
+            swap(local.computeIfAbsent(0, slot -> new ArrayList<>()), swap);
+        }
+
+        @Override
+        public void visit(Effect.Relocation relocation) {
+            cross(relocation);
+        }
+
+        @Override
+        public void visit(Effect.Transfer transfer) {
+            cross(transfer);
+        }
+
+        @Override
+        public void visit(Effect.Computation computation) {
+            cross(computation);
+        }
+
+        @Override
+        public void visit(Effect.Flush flush) {
+            cross(flush);
+        }
+
+        @Override
+        public void visit(Effect.FlushSlots flush) {
+            cross(flush);
+        }
+
+        @Override
+        public void visit(Effect.Functions functions) {
+            cross(restored(functions));
+        }
+
+        @Override
+        public void visit(Effect.Message message) {}
+
+        @Override
+        public void visit(Effect.Nothing nothing) {}
+
+        @Override
+        public void visit(Effect.Select select) {
+            throw misplaced(select);
+        }
+
+        @Override
+        public void visit(Effect.Begin begin) {
+            throw misplaced(begin);
+        }
+
+        @Override
+        public void visit(Effect.End end) {
+            throw misplaced(end);
+        }
+
+        @Override
+        public void visit(Effect.SlotNews news) {
+            throw new SlotsMovedException("the source moves whole slots at once (offset " + unit.to() + ")");
+        }
+
+        @Override
+        public void visit(Effect.Unknown unknown) throws RetryLaterException, InterruptedException {
+            if (!others.take(database, unknown.words())) {
+                throw stop(unknown.reason());
+            }
+        }
+
+        @Override
+        public void visit(Effect.Refused refused) {
+            throw stop(refused.reason());
+        }
+
+        private void cross(Effect.Across effect) {
+            endLocal();
+            steps.add(new Plan.Step.Crossing(effect, database));
+        }
+
+        private void endLocal() {
+            if (!local.isEmpty()) {
+                steps.add(new Plan.Step.Local(local));
+                local = new LinkedHashMap<>();
+            }
+        }
+
+        private OperatorNeededException stop(String reason) {
+            return new OperatorNeededException(
+                    "The copy stops before offset " + unit.to() + " of the source's stream: " + reason);
+        }
+
+        private void add(SlotCommand command, ExpectedReply expected) {
+            if (target.sharded() && database != 0) {
+                throw new OperatorNeededException("The source writes to database " + database
+                        + ", and a Redis Cluster has database 0 only; copy to a target that is no cluster");
+            }
+            if (database >= target.databases()) {
+                throw new OperatorNeededException("The source writes to database " + database + ", and the target has "
+                        + target.databases() + ". Set databases in its configuration to more");
+            }
+            if (database == 0 && isOwn(command)) {
+                return;
+            }
+            SlotCommand written = command.command() == ReplicatedCommand.RESTORE ? restored(command) : command;
+            written =
+                    graceful && !OF_FIELDS.contains(command.command()) ? written.withGrace(ExpiryGrace.GRACE) : written;
+            local.computeIfAbsent(command.slot(), slot -> new ArrayList<>())
+                    .add(new TargetCommand(database, written.words(), expected));
+        }
     }
 
-    private void add(
-            Map<Integer, List<TargetCommand>> local, SlotCommand command, int database, ExpectedReply expected) {
-        if (target.sharded() && database != 0) {
-            throw new Obstacle("The source writes to database " + database
-                    + ", and a Redis Cluster has database 0 only; copy to a target that is no cluster");
-        }
-        if (database >= target.databases()) {
-            throw new Obstacle("The source writes to database " + database + ", and the target has "
-                    + target.databases() + ". Set databases in its configuration to more");
-        }
-        if (database == 0 && isOwn(command)) {
-            return;
-        }
-        SlotCommand written = command.command() == ReplicatedCommand.RESTORE ? restored(command) : command;
-        written = graceful && !OF_FIELDS.contains(command.command()) ? written.withGrace(ExpiryGrace.GRACE) : written;
-        local.computeIfAbsent(command.slot(), slot -> new ArrayList<>())
-                .add(new TargetCommand(database, written.words(), expected));
+    /** {@code CommandStream} consumes SELECT, MULTI and EXEC, so no unit has them. */
+    private static IllegalStateException misplaced(Effect effect) {
+        return new IllegalStateException("Sync cannot apply " + effect);
     }
 
-    /** With its payload in a form that the target takes. */
+    /** The same RESTORE with a payload that the target accepts. */
     private SlotCommand restored(SlotCommand command) {
         byte[] payload = command.words().bytes(3);
-        byte[] form = form(
-                payload,
-                "the key '"
-                        + KeyText.brief(
-                                command.words().bytes(1), 0, command.words().bytes(1).length) + "'");
+        byte[] key = command.words().bytes(1);
+        byte[] form = form(payload, "the key '" + KeyText.brief(key, 0, key.length) + "'");
         return form == payload
                 ? command
                 : new SlotCommand(command.command(), command.words().with(3, form), command.slot());
@@ -197,12 +279,12 @@ public final class Planner {
     private byte[] form(byte[] payload, String what) {
         try {
             return DumpPayload.forTarget(payload, format);
-        } catch (Obstacle e) {
-            throw new Obstacle("The copy stops before a RESTORE of " + what + ": " + e.getMessage(), e);
+        } catch (OperatorNeededException e) {
+            throw new OperatorNeededException("The copy stops before a RESTORE of " + what + ": " + e.getMessage(), e);
         }
     }
 
-    /** What another copy keeps in the source, because that is its target. */
+    /** Whether the command writes the own keys of another copy, whose target is this source. */
     private static boolean isOwn(SlotCommand command) {
         for (int place : command.command().keys().of(command.words())) {
             if (command.words().begins(place, OWN)) {
@@ -212,12 +294,13 @@ public final class Planner {
         return false;
     }
 
-    /** What the copy keeps for itself goes back to where it was. */
+    /** Swaps the databases, and moves the copy's own keys back to database 0. */
     private static void swap(List<TargetCommand> into, Effect.SwapDatabases swap) {
         into.add(new TargetCommand(0, swap.words(), ExpectedReply.ANY));
         if (swap.one() != swap.other() && (swap.one() == 0 || swap.other() == 0)) {
             int away = Math.max(swap.one(), swap.other());
-            OWN_KEYS.forEach(key -> into.add(new TargetCommand(away, Words.of("MOVE", key, "0"), ExpectedReply.ANY)));
+            OwnKeys.UNSHARDED.forEach(
+                    key -> into.add(new TargetCommand(away, CommandWords.of("MOVE", key, "0"), ExpectedReply.ANY)));
         }
     }
 }

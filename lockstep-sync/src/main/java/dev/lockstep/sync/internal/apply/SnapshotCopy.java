@@ -1,11 +1,10 @@
 package dev.lockstep.sync.internal.apply;
 
 import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.key.Slots;
 import dev.lockstep.sync.internal.outlet.ExpiryGrace;
 import dev.lockstep.sync.internal.outlet.Libraries;
-import dev.lockstep.sync.internal.outlet.Outlet;
-import dev.lockstep.sync.internal.outlet.Route;
+import dev.lockstep.sync.internal.outlet.SlotRouting;
+import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.rdb.RdbSplitter;
 import dev.lockstep.sync.internal.rdb.RdbString;
@@ -13,8 +12,9 @@ import dev.lockstep.sync.internal.rdb.RdbType;
 import dev.lockstep.sync.internal.rdb.RestoreStamp;
 import dev.lockstep.sync.internal.rdb.SnapshotBytes;
 import dev.lockstep.sync.internal.rdb.SnapshotFacts;
-import dev.lockstep.sync.internal.trouble.Obstacle;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.internal.KeySlot;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.Arrays;
@@ -23,54 +23,53 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/**
- * The carrying over of one snapshot: each key as the bytes that stand in the snapshot, to the node that owns its slot. Confined to one thread.
- */
+/** Copies one snapshot: sends the bytes of each key to the node that owns its slot. Confined to one thread. */
 public final class SnapshotCopy {
-    /* Every command replaces what its key had before, and no key comes twice, so it does not matter in which order the nodes
-     * carry them out, nor whether one is repeated. So all of it may be begun again from any place before which everything has
-     * been answered, the mark. That is safe until the first unit of the stream has been applied. */
+    /* Every command replaces its key, and no key occurs twice. So neither the order of execution nor a repetition matters. The copy
+     * can therefore resume from any mark: a position before which all commands were answered. That is safe until the first unit of
+     * the stream has been applied. */
 
     static final int KEYS_PER_MARK = 1 << 12;
 
-    /** What is done besides, with each key and now and then. */
+    /** Observes the keys and the progress of the copy. */
     public interface Watch {
         /**
-         * A key is part of the snapshot, whether it is carried over now or was before.
+         * Called for each key of the snapshot, even one before the mark.
          *
          * @return false if it is to be left out
          */
         boolean present(int database, ByteBuffer key);
 
         /**
-         * A library of functions is part of the snapshot, whether it is carried over now or was before.
+         * Called for each function library of the snapshot, even one before the mark.
          *
-         * @param name null if its code does not tell, or is too long
+         * @param name null if the code has no name, or is too long
          */
         default void library(@Nullable String name) {}
 
         /** Everything before this place has been answered. */
-        void marked(long place) throws Setback, InterruptedException;
+        void marked(long place) throws RetryLaterException, InterruptedException;
     }
 
-    private final Route route;
+    private final SlotRouting route;
     private final RdbFormat target;
     private final Map<RdbType, RestoreStamp> stamps = new EnumMap<>(RdbType.class);
     private final RdbSplitter splitter;
-    private final Map<Outlet, NodeWriter> writers = new LinkedHashMap<>();
+    private final Map<TargetNode, SnapshotWriter> writers = new LinkedHashMap<>();
     private final int databases;
     private final Selection selection;
-    /** The one that was written to last. */
-    private @Nullable NodeWriter latest;
+    /** The writer that was used last. */
+    private @Nullable SnapshotWriter latest;
 
     private long keys;
 
     /**
-     * @param target the form in which the target writes values itself
+     * @param target the target's own RDB format
      * @param databases how many the target has
-     * @param selection what is carried over of it; the rest is passed over, as if it were not there
+     * @param selection keys outside it are skipped, as if the snapshot lacked them
      */
-    public SnapshotCopy(SnapshotBytes snapshot, Route route, RdbFormat target, int databases, Selection selection) {
+    public SnapshotCopy(
+            SnapshotBytes snapshot, SlotRouting route, RdbFormat target, int databases, Selection selection) {
         this.selection = selection;
         this.databases = databases;
         this.route = route;
@@ -78,7 +77,7 @@ public final class SnapshotCopy {
         this.splitter = new RdbSplitter(snapshot);
     }
 
-    /** What the snapshot says of itself, as far as it has been read. */
+    /** The snapshot's metadata, as far as it has been read. */
     public SnapshotFacts facts() {
         return splitter.facts();
     }
@@ -89,11 +88,11 @@ public final class SnapshotCopy {
     }
 
     /**
-     * Carries over what lies behind the mark; waits for what has not arrived.
+     * Copies everything after the mark, and waits for bytes that have not arrived.
      *
-     * @throws Obstacle if something cannot cross, or the snapshot is not sound
+     * @throws OperatorNeededException if the target cannot take a value, or the snapshot is damaged
      */
-    public void run(long mark, Watch watch) throws IOException, InterruptedException, Setback {
+    public void run(long mark, Watch watch) throws IOException, InterruptedException, RetryLaterException {
         try {
             for (RdbSplitter.Item item = splitter.next(); item != RdbSplitter.Item.END; item = splitter.next()) {
                 boolean isKey = item == RdbSplitter.Item.KEY;
@@ -117,11 +116,11 @@ public final class SnapshotCopy {
                     watch.marked(Math.max(mark, answered()));
                 }
             }
-            for (Outlet outlet : route.all()) {
-                writer(outlet).end(splitter.position());
+            for (TargetNode primary : route.all()) {
+                writer(primary).end(splitter.position());
             }
         } finally {
-            writers.values().forEach(NodeWriter::discard);
+            writers.values().forEach(SnapshotWriter::discard);
         }
     }
 
@@ -132,32 +131,33 @@ public final class SnapshotCopy {
                         splitter.db(), Arrays.copyOfRange(key.data(), key.from(), key.from() + key.length()));
     }
 
-    private void carry() throws IOException, InterruptedException, Setback {
+    private void carry() throws IOException, InterruptedException, RetryLaterException {
         RestoreStamp stamp = stamps.computeIfAbsent(splitter.value().type(), type -> RestoreStamp.of(type, target));
         RdbString key = splitter.key();
         String refusal = splitter.value().refusal(stamp);
         if (refusal != null) {
-            throw new Obstacle("The key '" + SnapshotKeys.shown(key) + "' (database " + splitter.db()
+            throw new OperatorNeededException("The key '" + SnapshotKeys.shown(key) + "' (database " + splitter.db()
                     + ") cannot be copied: " + refusal);
         }
         if (route.isSharded() && splitter.db() != 0) {
-            throw new Obstacle("The key '" + SnapshotKeys.shown(key) + "' is in database " + splitter.db()
-                    + ", and a Redis Cluster has database 0 only; copy to a target that is no cluster");
+            throw new OperatorNeededException("The key '" + SnapshotKeys.shown(key) + "' is in database "
+                    + splitter.db() + ", and a Redis Cluster has database 0 only; copy to a target that is no cluster");
         }
         if (splitter.db() >= databases) {
-            throw new Obstacle("The key '" + SnapshotKeys.shown(key) + "' is in database " + splitter.db()
-                    + ", and the target has " + databases + ". Set databases in its configuration to more");
+            throw new OperatorNeededException(
+                    "The key '" + SnapshotKeys.shown(key) + "' is in database " + splitter.db()
+                            + ", and the target has " + databases + ". Set databases in its configuration to more");
         }
-        int slot = route.isSharded() ? Slots.of(key.data(), key.from(), key.length()) : 0;
+        int slot = route.isSharded() ? KeySlot.of(key.data(), key.from(), key.length()) : 0;
         long expireAt = splitter.expireAt();
         writer(route.of(slot))
                 .key(splitter.db(), slot, key, splitter.value(), stamp, expireAt < 0 ? -1 : graced(key, expireAt));
     }
 
-    private NodeWriter writer(Outlet outlet) {
-        NodeWriter writer = latest;
-        if (writer == null || writer.outlet() != outlet) {
-            writer = writers.computeIfAbsent(outlet, NodeWriter::new);
+    private SnapshotWriter writer(TargetNode primary) {
+        SnapshotWriter writer = latest;
+        if (writer == null || writer.primary() != primary) {
+            writer = writers.computeIfAbsent(primary, SnapshotWriter::new);
             latest = writer;
         }
         return writer;
@@ -166,28 +166,28 @@ public final class SnapshotCopy {
     private long graced(RdbString key, long expireAt) {
         try {
             return ExpiryGrace.graced(expireAt);
-        } catch (Obstacle e) {
-            throw new Obstacle(
+        } catch (OperatorNeededException e) {
+            throw new OperatorNeededException(
                     "The key '" + SnapshotKeys.shown(key) + "' (database " + splitter.db() + ") cannot be copied: "
                             + e.getMessage(),
                     e);
         }
     }
 
-    private void carryFunctions() throws IOException, InterruptedException, Setback {
+    private void carryFunctions() throws IOException, InterruptedException, RetryLaterException {
         RestoreStamp stamp = RestoreStamp.of(splitter.value().type(), target);
         if (!stamp.crosses()) {
-            throw new Obstacle("The function libraries cannot be copied: " + stamp.refusal());
+            throw new OperatorNeededException("The function libraries cannot be copied: " + stamp.refusal());
         }
-        for (Outlet outlet : route.all()) {
-            writer(outlet).functions(splitter.value(), stamp);
+        for (TargetNode primary : route.all()) {
+            writer(primary).functions(splitter.value(), stamp);
         }
     }
 
-    /** Before which place everything has been answered. */
+    /** The position before which all commands are answered. */
     private long answered() {
         long place = splitter.position();
-        for (NodeWriter writer : writers.values()) {
+        for (SnapshotWriter writer : writers.values()) {
             place = writer.answered(place);
         }
         return place;

@@ -1,83 +1,53 @@
 package dev.lockstep.sync.internal.apply;
 
 import dev.lockstep.sync.internal.command.CommandStream;
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.Effect;
 import dev.lockstep.sync.internal.command.ExpectedReply;
 import dev.lockstep.sync.internal.command.PlainForm;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.Unit;
-import dev.lockstep.sync.internal.command.Words;
-import dev.lockstep.sync.internal.custody.Gate;
+import dev.lockstep.sync.internal.custody.SlotGate;
 import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.outlet.Outlets;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
-import dev.lockstep.sync.internal.trouble.Divergence;
-import dev.lockstep.sync.internal.trouble.KeyDiffers;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.DivergenceException;
+import dev.lockstep.sync.internal.trouble.KeyDiffersException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.io.IOException;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/**
- * The application of a stream to the target, unit by unit, from a place on that all of it has passed. Confined to one thread.
- */
+/** Applies a stream to the target unit by unit, from an offset that all slots have passed. Confined to one thread. */
 public final class StreamCopy {
-    /* Units are read ahead and lie in the queue, slot by slot, until they are sent.
+    /* Units are read ahead, and wait in the queues of their slots until they are sent.
      *
-     * What concerns several slots at once, such as RENAME, has to find them where the source had them. So everything before
-     * it is applied to these slots first, then it, then what follows. If one of its keys is in doubt, the command is left out,
-     * and what it would have changed is in doubt too. */
+     * A command across slots, such as RENAME, must find its slots as the source had them. So all earlier commands are applied to
+     * these slots first. If one of its keys is in doubt, the command is skipped, and the keys that it would write are in doubt too. */
 
     private static final int QUEUED_BYTES = 16 << 20;
     private static final int QUEUED_UNITS = 100_000;
     private static final long IDLE_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(20);
 
-    /** Who looks at what has been read. */
+    /** Inspects units before they are applied. */
     @FunctionalInterface
     public interface Ahead {
         /** These units, at least one, are about to be taken. */
-        void read(List<Unit> units) throws Setback, InterruptedException;
+        void read(List<Unit> units) throws RetryLaterException, InterruptedException;
     }
-
-    /**
-     * Where to, and as what.
-     *
-     * @param record from where on
-     * @param doubts told at once, on an event loop, that a command had another effect than at the source
-     * @param kept where they are remembered
-     * @param diverged told at once, on an event loop, that a transaction went wrong so that nobody knows what it did
-     * @param watched who looks at what is read
-     */
-    public record Way(
-            Outlets outlets,
-            ShardRecord record,
-            Doubts doubts,
-            DoubtStore kept,
-            Consumer<String> diverged,
-            Watched watched) {}
-
-    /**
-     * Who looks at what is read.
-     *
-     * @param ahead told what has been read
-     * @param gate where units of other lanes' slots wait; null if the source has no slots
-     * @param foreign knows commands that are not known here
-     */
-    public record Watched(Ahead ahead, @Nullable Gate gate, ForeignCommands foreign) {}
 
     private final UnitsAhead ahead;
     private final Planner planner;
     private final CrossSlots crossSlots;
     private final ApplyQueue queue;
     private final TransactionSender sender;
-    private final Doubts doubts;
-    private final DoubtStore kept;
+    private final KeysInDoubt doubts;
+
     private final Ahead watcher;
-    private final @Nullable Gate gate;
+    private final @Nullable SlotGate gate;
     private final ForeignCommands foreign;
     /** The database that is selected from an offset on. */
     private final TreeMap<Long, Integer> databases = new TreeMap<>();
@@ -86,19 +56,31 @@ public final class StreamCopy {
     /** The end of the last unit that was taken. */
     private long taken;
 
-    public StreamCopy(CommandStream stream, Planner planner, CrossSlots crossSlots, ApplyQueue queue, Way way) {
+    /**
+     * @param record where in the stream to begin
+     * @param gate holds back units of other lanes' slots; null if the source has no slots
+     */
+    public StreamCopy(
+            CommandStream stream,
+            ShardRecord record,
+            Planner planner,
+            CrossSlots crossSlots,
+            TransactionSender sender,
+            KeysInDoubt doubts,
+            Ahead watcher,
+            @Nullable SlotGate gate,
+            ForeignCommands foreign) {
         this.planner = planner;
         this.crossSlots = crossSlots;
-        this.queue = queue;
-        this.sender = new TransactionSender(queue, way);
-        this.doubts = way.doubts();
-        this.kept = way.kept();
-        this.watcher = way.watched().ahead();
-        this.gate = way.watched().gate();
-        this.foreign = way.watched().foreign();
+        this.sender = sender;
+        this.queue = sender.queue();
+        this.doubts = doubts;
+        this.watcher = watcher;
+        this.gate = gate;
+        this.foreign = foreign;
         this.ahead = new UnitsAhead(stream, foreign);
-        this.taken = way.record().offset();
-        databases.put(taken, way.record().database());
+        this.taken = record.offset();
+        databases.put(taken, record.database());
     }
 
     /** The end of the last unit that has been read, and is applied or waits for that. */
@@ -106,7 +88,7 @@ public final class StreamCopy {
         return taken;
     }
 
-    /** Units that end behind an offset are not taken any more, until that is changed. */
+    /** Holds back the units that end after this offset, until the next call. */
     void until(long offset) {
         ahead.until(offset);
     }
@@ -121,11 +103,6 @@ public final class StreamCopy {
         return queue.frontier();
     }
 
-    /** Whether nothing waits to be applied. */
-    boolean isIdle() {
-        return queue.isEmpty();
-    }
-
     /** How many units have been read. */
     public long units() {
         return units;
@@ -136,7 +113,7 @@ public final class StreamCopy {
      *
      * @param patient whether it waits a little for something to arrive
      */
-    public void turn(boolean patient) throws Setback, InterruptedException, IOException {
+    public void turn(boolean patient) throws RetryLaterException, InterruptedException, IOException {
         boolean waits = !queue.isEmpty();
         if (queue.bytes() < QUEUED_BYTES && queue.units() < QUEUED_UNITS) {
             takeAll(ahead.read(QUEUED_BYTES - queue.bytes(), waits || !patient ? 0 : IDLE_WAIT_NANOS));
@@ -144,23 +121,23 @@ public final class StreamCopy {
         sender.turn();
     }
 
-    private void takeAll(List<Unit> units) throws Setback, InterruptedException {
+    private void takeAll(List<Unit> units) throws RetryLaterException, InterruptedException {
         if (!units.isEmpty()) {
             watcher.read(units);
-            kept.keep(doubts);
+            sender.storeDoubts();
             for (Unit unit : units) {
                 take(unit);
             }
-            kept.keep(doubts);
+            sender.storeDoubts();
         }
     }
 
     /** Applies all that has been read. */
-    public void drain() throws Setback, InterruptedException {
+    public void drain() throws RetryLaterException, InterruptedException {
         sender.drain(null);
     }
 
-    private void take(Unit unit) throws Setback, InterruptedException {
+    private void take(Unit unit) throws RetryLaterException, InterruptedException {
         units++;
         taken = unit.to();
         if (databases.lastEntry().getValue() != unit.databaseAfter()) {
@@ -177,7 +154,7 @@ public final class StreamCopy {
                 return;
             }
             if (!planner.isGraceful() && gate.hasWaitedLong()) {
-                throw new Setback("what waited for another source shard is late now");
+                throw new RetryLaterException("what waited for another source shard is late now");
             }
         }
         if (plan.isLocal()) {
@@ -188,8 +165,8 @@ public final class StreamCopy {
         }
     }
 
-    /** What a command that cannot be carried out made of its keys is read at the source. */
-    private boolean takeForeign(int database, Words command) throws Setback, InterruptedException {
+    /** Puts the keys of an unknown command in doubt, so that they are read again at the source. */
+    private boolean takeForeign(int database, CommandWords command) throws RetryLaterException, InterruptedException {
         List<byte[]> keys = foreign.keys(command);
         if (keys != null) {
             keys.forEach(key -> doubts.add(DatabaseKey.of(database, key)));
@@ -197,7 +174,7 @@ public final class StreamCopy {
         return keys != null;
     }
 
-    /** Keys that are to expire so long after this was sent, which nobody knows, are looked at once more at the source. */
+    /** Puts keys with a relative expiry time in doubt, since it is unknown when the source sent the unit. */
     private void suspectTimes(Unit unit) {
         for (int i = 0; i < unit.count(); i++) {
             ReplicatedCommand command = ReplicatedCommand.of(unit.command(i));
@@ -207,14 +184,14 @@ public final class StreamCopy {
         }
     }
 
-    /** Whether it was applied before, and its slot may have been given away since. */
+    /** Whether the unit was applied before. Its slot may have moved to another shard since. */
     private boolean isHeld(Unit unit, Plan plan) {
         return plan.isLocal()
                 && !plan.local().isEmpty()
                 && plan.local().keySet().stream().allMatch(slot -> queue.holdsAlready(slot, unit.to()));
     }
 
-    /** What a slot holds already is not answered once more. */
+    /** A command that its slot holds already is not sent, so no reply will check it. */
     private void noteReplayed(long offset, Map<Integer, List<TargetCommand>> bySlot) {
         bySlot.forEach((slot, commands) -> {
             if (queue.holdsAlready(slot, offset)) {
@@ -223,7 +200,7 @@ public final class StreamCopy {
         });
     }
 
-    private void takeSteps(Unit unit, Plan plan) throws Setback, InterruptedException {
+    private void takeSteps(Unit unit, Plan plan) throws RetryLaterException, InterruptedException {
         Steps steps = new Steps();
         int left = plan.steps().size();
         for (Plan.Step step : plan.steps()) {
@@ -232,36 +209,38 @@ public final class StreamCopy {
                 noteReplayed(++steps.offset, local.bySlot());
                 queue.addStep(steps.offset, local.bySlot());
             } else if (step instanceof Plan.Step.Crossing crossing) {
-                sender.drain(crossing.slots());
                 cross(crossing, steps);
             }
         }
         queue.add(unit.to(), Map.of());
     }
 
-    private void cross(Plan.Step.Crossing crossing, Steps steps) throws Setback, InterruptedException {
-        Words words = crossing.words();
+    private void cross(Plan.Step.Crossing crossing, Steps steps) throws RetryLaterException, InterruptedException {
+        Effect.Keyed keyed = crossing.effect().keyed();
+        sender.drain(keyed == null ? null : keyed.slots());
+        CommandWords words = keyed == null ? null : keyed.words();
         if (words != null && doubts.follow(crossing.database(), words)) {
             return;
         }
         try {
             crossSlots.apply(crossing, steps);
-        } catch (KeyDiffers e) {
+        } catch (KeyDiffersException e) {
             if (words == null) {
-                throw new Divergence(String.valueOf(e.getMessage()));
+                throw new DivergenceException(String.valueOf(e.getMessage()));
             }
-            doubts.told(
-                    new TargetCommand(crossing.database(), words, ExpectedReply.ANY), String.valueOf(e.getMessage()));
+            doubts.report(
+                    new TargetCommand(crossing.database(), words, ExpectedReply.ANY),
+                    new TargetCommand.Mismatch(String.valueOf(e.getMessage())));
             doubts.take();
         }
     }
 
     /**
-     * The parts of a unit's steps. Each has an offset of its own within the unit, counted from its end, which does not depend on
-     * how the bytes arrived; a unit has many more bytes than parts.
+     * The parts of a unit's steps. Each has its own offset within the unit, counted from the unit's end, so it does not depend on
+     * how the bytes arrived. A unit has many more bytes than parts.
      */
     private final class Steps implements CrossSlots.Parts {
-        /** Of one step, at most. */
+        /** The most parts that one step has. */
         static final int PARTS = 2;
 
         private long offset;
@@ -277,7 +256,7 @@ public final class StreamCopy {
         }
 
         @Override
-        public void commit(int slot, List<TargetCommand> commands) throws Setback, InterruptedException {
+        public void commit(int slot, List<TargetCommand> commands) throws RetryLaterException, InterruptedException {
             commitLater(slot, commands);
             sender.drain(Set.of(slot));
         }
@@ -288,7 +267,7 @@ public final class StreamCopy {
         }
     }
 
-    /** The database that is selected at an offset, which is never asked for an earlier one again. */
+    /** The database that is selected at an offset. Later calls must not pass a smaller offset. */
     public int databaseAt(long offset) {
         Map.Entry<Long, Integer> before = databases.floorEntry(offset);
         databases.headMap(before.getKey()).clear();

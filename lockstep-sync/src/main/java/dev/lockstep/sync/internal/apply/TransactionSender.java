@@ -1,13 +1,14 @@
 package dev.lockstep.sync.internal.apply;
 
-import dev.lockstep.sync.internal.outlet.Outlet;
-import dev.lockstep.sync.internal.outlet.Outlets;
+import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.outlet.TargetNode;
+import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.server.PassingErrors;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.trouble.Divergence;
-import dev.lockstep.sync.internal.trouble.Obstacle;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.DivergenceException;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import io.netty.buffer.ByteBuf;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -19,10 +20,10 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
-/** Sends what waits in the queue to the nodes of the target, and settles what they answer. Confined to one thread. */
-final class TransactionSender {
-    /* Each node is given what has gathered for its slots in one go, and given more when all of that has been answered: so the
-     * slower it is, the more goes together. */
+/** Sends the queued transactions to the nodes of the target, and processes the replies. Confined to one thread. */
+public final class TransactionSender {
+    /* Each node gets the queued commands of its slots in one batch, and the next batch when all are answered. So a slower node gets
+     * larger batches. */
 
     private static final int BATCH_BYTES = 512 << 10;
     private static final long REPLY_WAIT_NANOS = TimeUnit.MILLISECONDS.toNanos(1);
@@ -34,28 +35,39 @@ final class TransactionSender {
             @Nullable String trouble) {}
 
     private final ApplyQueue queue;
-    private final Outlets outlets;
-    private final Doubts doubts;
+    private final TargetNodes primaries;
+    private final KeysInDoubt doubts;
     private final DoubtStore kept;
     private final Consumer<String> diverged;
     private final byte[] field;
     private final long copyId;
     private final LinkedBlockingQueue<Ending> endings = new LinkedBlockingQueue<>();
-    private final Map<Outlet, Integer> underWay = new HashMap<>();
-    private final Set<Outlet> busy = new HashSet<>();
+    private final Map<TargetNode, Integer> underWay = new HashMap<>();
+    private final Set<TargetNode> busy = new HashSet<>();
 
-    TransactionSender(ApplyQueue queue, StreamCopy.Way way) {
+    /** @param diverged called at once, on an event loop, if a transaction failed and its effect is unknown */
+    public TransactionSender(
+            ApplyQueue queue,
+            TargetNodes primaries,
+            ShardRecord record,
+            KeysInDoubt doubts,
+            DoubtStore kept,
+            Consumer<String> diverged) {
         this.queue = queue;
-        this.outlets = way.outlets();
-        this.doubts = way.doubts();
-        this.kept = way.kept();
-        this.diverged = way.diverged();
-        this.field = TargetStore.fieldBytes(way.record().lane());
-        this.copyId = way.record().copyId();
+        this.primaries = primaries;
+        this.doubts = doubts;
+        this.kept = kept;
+        this.diverged = diverged;
+        this.field = TargetStore.fieldBytes(record.lane());
+        this.copyId = record.copyId();
+    }
+
+    ApplyQueue queue() {
+        return queue;
     }
 
     /** Sends what may be sent; waits a little for answers if some are due. */
-    void turn() throws Setback, InterruptedException {
+    void turn() throws RetryLaterException, InterruptedException {
         sendAll();
         if (!busy.isEmpty()) {
             settleAll();
@@ -64,8 +76,8 @@ final class TransactionSender {
         checkOutlets();
     }
 
-    /** Goes on until nothing waits for some slots; for none if null. */
-    void drain(@Nullable Set<Integer> slots) throws Setback, InterruptedException {
+    /** Continues until these slots have nothing queued; all slots if null. */
+    void drain(@Nullable Set<Integer> slots) throws RetryLaterException, InterruptedException {
         while (slots == null ? !queue.isEmpty() : !queue.isEmpty(slots)) {
             sendAll();
             settleAll();
@@ -73,49 +85,54 @@ final class TransactionSender {
         }
     }
 
-    /** Settles what has ended; waits a little if nothing has. */
-    private void settleAll() throws Setback, InterruptedException {
+    /** Processes the finished transactions; waits a little if there is none. */
+    private void settleAll() throws RetryLaterException, InterruptedException {
         Ending ending = endings.poll(REPLY_WAIT_NANOS, TimeUnit.NANOSECONDS);
         for (; ending != null; ending = endings.poll()) {
             settle(ending);
         }
+        storeDoubts();
+    }
+
+    void storeDoubts() throws RetryLaterException, InterruptedException {
         kept.keep(doubts);
     }
 
-    private void checkOutlets() throws Setback {
-        for (Outlet outlet : outlets.all()) {
-            outlet.check();
+    private void checkOutlets() throws RetryLaterException {
+        for (TargetNode primary : primaries.all()) {
+            primary.check();
         }
     }
 
-    private void sendAll() throws Setback, InterruptedException {
-        for (Outlet outlet : outlets.all()) {
-            if (!busy.contains(outlet)) {
-                List<ApplyQueue.Transaction> taken = queue.take(slot -> outlets.owns(outlet, slot), BATCH_BYTES);
+    private void sendAll() throws RetryLaterException, InterruptedException {
+        for (TargetNode primary : primaries.all()) {
+            if (!busy.contains(primary)) {
+                List<ApplyQueue.Transaction> taken = queue.take(slot -> primaries.owns(primary, slot), BATCH_BYTES);
                 if (!taken.isEmpty()) {
-                    send(outlet, taken);
+                    send(primary, taken);
                 }
             }
         }
     }
 
-    private void send(Outlet outlet, List<ApplyQueue.Transaction> transactions) throws Setback, InterruptedException {
-        outlet.take(transactions.stream()
+    private void send(TargetNode primary, List<ApplyQueue.Transaction> transactions)
+            throws RetryLaterException, InterruptedException {
+        primary.take(transactions.stream()
                 .mapToInt(transaction -> transaction.commands().size())
                 .sum());
-        ByteBuf out = outlet.link().buffer(BATCH_BYTES);
+        ByteBuf out = primary.link().buffer(BATCH_BYTES);
         List<SentTransaction> sent = transactions.stream()
-                .map(transaction -> new SentTransaction(transaction, new Told()))
+                .map(transaction -> new SentTransaction(transaction, new Outcomes()))
                 .toList();
         int replies = 0;
         for (SentTransaction each : sent) {
             each.writeTo(out, field, copyId);
             replies += each.replies();
         }
-        busy.add(outlet);
-        underWay.put(outlet, sent.size());
+        busy.add(primary);
+        underWay.put(primary, sent.size());
         int[] current = {0, 0};
-        outlet.send(out, replies, reply -> {
+        primary.send(out, replies, reply -> {
             SentTransaction each = sent.get(current[0]);
             each.accept(reply);
             if (++current[1] == each.replies()) {
@@ -125,15 +142,15 @@ final class TransactionSender {
         });
     }
 
-    private final class Told implements SentTransaction.Outcome {
+    private final class Outcomes implements SentTransaction.Outcome {
         @Override
         public void committed(SentTransaction transaction) {
             endings.add(new Ending(transaction, null, null));
         }
 
         @Override
-        public void differed(TargetCommand command, String why) {
-            doubts.told(command, why);
+        public void differed(TargetCommand command, TargetCommand.Mismatch mismatch) {
+            doubts.report(command, mismatch);
         }
 
         @Override
@@ -148,19 +165,20 @@ final class TransactionSender {
         }
     }
 
-    private void settle(Ending ending) throws Setback {
+    private void settle(Ending ending) throws RetryLaterException {
         ApplyQueue.Transaction transaction = ending.of().transaction();
-        Outlet outlet = outlets.of(transaction.slot());
+        TargetNode primary = primaries.of(transaction.slot());
         Reply.Failure refusal = ending.refusal();
         if (refusal != null && PassingErrors.isPassing(refusal)) {
-            throw new Setback(outlet.node() + " answered: " + refusal.text());
+            throw new RetryLaterException(primary.node() + " answered: " + refusal.text());
         }
         if (refusal != null) {
-            throw new Obstacle(outlet.node() + " refused a command of the units up to offset " + transaction.end()
-                    + ": " + refusal.text() + ". Nothing was left out; fix the cause, and start again");
+            throw new OperatorNeededException(
+                    primary.node() + " refused a command of the units up to offset " + transaction.end() + ": "
+                            + refusal.text() + ". Nothing was left out; fix the cause, and start again");
         }
         if (ending.trouble() != null) {
-            throw new Divergence(
+            throw new DivergenceException(
                     "the transaction up to offset " + transaction.end() + " went wrong: " + ending.trouble());
         }
         doubts.take();
@@ -168,8 +186,8 @@ final class TransactionSender {
             transaction.commands().forEach(command -> doubts.follow(command.database(), command.words()));
         }
         queue.committed(transaction);
-        if (underWay.merge(outlet, -1, Integer::sum) == 0) {
-            busy.remove(outlet);
+        if (underWay.merge(primary, -1, Integer::sum) == 0) {
+            busy.remove(primary);
         }
     }
 }

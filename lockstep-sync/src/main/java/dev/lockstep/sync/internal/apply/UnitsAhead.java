@@ -2,7 +2,7 @@ package dev.lockstep.sync.internal.apply;
 
 import dev.lockstep.sync.internal.command.CommandStream;
 import dev.lockstep.sync.internal.command.Unit;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
@@ -16,7 +16,7 @@ final class UnitsAhead {
     private final CommandStream stream;
     private final ForeignCommands foreign;
     private long until = Long.MAX_VALUE;
-    /** One that has been read and ends behind that offset. */
+    /** A unit that has been read, but ends after {@link #until}. */
     private @Nullable Unit held;
 
     UnitsAhead(CommandStream stream, ForeignCommands foreign) {
@@ -24,22 +24,18 @@ final class UnitsAhead {
         this.foreign = foreign;
     }
 
-    /** Units that end behind an offset are not given out any more, until that is changed. */
+    /** Holds back the units that end after this offset, until the next call. */
     void until(long offset) {
         until = offset;
     }
 
-    /** Whether the next unit is known to end behind an offset. */
+    /** Whether the next unit is known to end after an offset. */
     boolean holdsOneBehind(long offset) {
         return held != null && held.to() > offset;
     }
 
-    /**
-     * Reads what is there, of these many bytes at most but for the last unit.
-     *
-     * @param waitNanos how long it waits if there is nothing
-     */
-    List<Unit> read(long bytes, long waitNanos) throws Setback, IOException, InterruptedException {
+    /** Reads the available units, and waits if there is none. Only the last one may exceed the bound on bytes. */
+    List<Unit> read(long bytes, long waitNanos) throws RetryLaterException, IOException, InterruptedException {
         List<Unit> units = new ArrayList<>();
         long room = bytes;
         Unit unit = next(waitNanos);
@@ -51,7 +47,7 @@ final class UnitsAhead {
         return units;
     }
 
-    private @Nullable Unit next(long waitNanos) throws Setback, IOException, InterruptedException {
+    private @Nullable Unit next(long waitNanos) throws RetryLaterException, IOException, InterruptedException {
         Unit unit = held;
         if (unit == null) {
             unit = stream.next(waitNanos);

@@ -1,35 +1,31 @@
 package dev.lockstep.sync.internal.command;
 
-import java.nio.charset.StandardCharsets;
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
 import java.util.OptionalLong;
 
-/** The time to expire at that a command in its {@link PlainForm} sets, in milliseconds since 1970. */
+/** The expiry time that a command in its {@link PlainForm} sets, in milliseconds since 1970. */
 final class CommandExpiry {
 
     private CommandExpiry() {}
 
-    /**
-     * The time; empty if the command sets none. Those that the payload of a RESTORE holds for the fields of a hash are not
-     * among them.
-     */
-    static OptionalLong of(ReplicatedCommand command, Words plain) {
+    /** Empty if the command sets no time. Ignores the times of hash fields in the payload of a RESTORE. */
+    static OptionalLong of(ReplicatedCommand command, CommandWords plain) {
         int place = place(command, plain);
         return place < 0 ? OptionalLong.empty() : OptionalLong.of(plain.number(place));
     }
 
-    /** The same command with a later time; the same object if it sets none, or one beyond all clocks. */
-    static Words later(ReplicatedCommand command, Words plain, long millis) {
+    /** The same command with a later time; the same object if it sets none, or the sum would overflow. */
+    static CommandWords later(ReplicatedCommand command, CommandWords plain, long millis) {
         int place = place(command, plain);
         if (place < 0) {
             return plain;
         }
         long at = plain.number(place);
-        return at > Long.MAX_VALUE - millis
-                ? plain
-                : plain.with(place, Long.toString(at + millis).getBytes(StandardCharsets.US_ASCII));
+        return at > Long.MAX_VALUE - millis ? plain : plain.with(place, ascii(Long.toString(at + millis)));
     }
 
-    private static int place(ReplicatedCommand command, Words plain) {
+    private static int place(ReplicatedCommand command, CommandWords plain) {
         return switch (command) {
             case PEXPIREAT, HPEXPIREAT -> 2;
             case RESTORE -> plain.number(2) == 0 ? -1 : 2;
@@ -40,7 +36,7 @@ final class CommandExpiry {
         };
     }
 
-    private static int behindPxat(Words plain, int place) {
+    private static int behindPxat(CommandWords plain, int place) {
         return place < plain.count() && plain.is(place, "PXAT") ? place + 1 : -1;
     }
 }

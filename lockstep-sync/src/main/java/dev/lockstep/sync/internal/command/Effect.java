@@ -1,36 +1,128 @@
 package dev.lockstep.sync.internal.command;
 
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.SlotRange;
-import java.nio.charset.StandardCharsets;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The way in which one command of a replication stream is carried out on a target, so that the target comes to be what the source
- * has become.
+ * What one command of a replication stream requires of a target, so that the target stays equal to the source.
  *
  * <p>A pure value. It says which steps there are, not when, how often or over which connection.
  */
 public sealed interface Effect {
 
-    /** One command on one slot. */
-    record OneSlot(SlotCommand command) implements Effect {}
+    void accept(Visitor visitor) throws RetryLaterException, InterruptedException;
 
-    /** Commands on one slot each, in order. Those on different slots know nothing of each other. */
-    record Split(List<SlotCommand> commands) implements Effect {}
+    /** Takes apart every kind of effect. No method has a default, so a new kind does not compile until each visitor knows it. */
+    interface Visitor extends AcrossVisitor {
+        void visit(OneSlot effect);
+
+        void visit(Split effect);
+
+        void visit(Import effect);
+
+        void visit(SwapDatabases effect);
+
+        void visit(ToDatabase effect);
+
+        void visit(Message effect);
+
+        void visit(Select effect);
+
+        void visit(Begin effect);
+
+        void visit(End effect);
+
+        void visit(SlotNews effect);
+
+        void visit(Nothing effect);
+
+        void visit(Unknown effect) throws RetryLaterException, InterruptedException;
+
+        void visit(Refused effect);
+    }
+
+    /** Takes apart the effects that are {@link Across}. */
+    interface AcrossVisitor {
+        void visit(Relocation effect) throws RetryLaterException, InterruptedException;
+
+        void visit(Transfer effect) throws RetryLaterException, InterruptedException;
+
+        void visit(Computation effect) throws RetryLaterException, InterruptedException;
+
+        void visit(Flush effect) throws RetryLaterException, InterruptedException;
+
+        void visit(FlushSlots effect) throws RetryLaterException, InterruptedException;
+
+        void visit(Functions effect) throws RetryLaterException, InterruptedException;
+    }
+
+    /** An effect on several slots or on all, which no single transaction of the target can apply. */
+    sealed interface Across extends Effect {
+
+        /** Null if the command names no keys, and so may concern every slot. */
+        @Nullable
+        Keyed keyed();
+
+        void acceptAcross(AcrossVisitor visitor) throws RetryLaterException, InterruptedException;
+
+        @Override
+        default void accept(Visitor visitor) throws RetryLaterException, InterruptedException {
+            acceptAcross(visitor);
+        }
+    }
+
+    /** A command, and the slots of its keys. */
+    record Keyed(CommandWords words, Set<Integer> slots) {}
+
+    /** One command on one slot. */
+    record OneSlot(SlotCommand command) implements Effect {
+        @Override
+        public void accept(Visitor visitor) {
+            visitor.visit(this);
+        }
+    }
+
+    /** Commands on one slot each, in order. Commands on different slots are independent. */
+    record Split(List<SlotCommand> commands) implements Effect {
+        @Override
+        public void accept(Visitor visitor) {
+            visitor.visit(this);
+        }
+    }
 
     /**
-     * A key that arrives from another shard of the source, which moves a slot key by key. The other shard's stream tells of
-     * its removal there, at an offset that it has reached by now.
+     * A key that another source shard migrates to this one. The other shard's stream has the key's removal, at an offset that it
+     * has already reached.
      */
-    record Import(SlotCommand command) implements Effect {}
+    record Import(SlotCommand command) implements Effect {
+        @Override
+        public void accept(Visitor visitor) {
+            visitor.visit(this);
+        }
+    }
 
     /** The value and the expiry of {@link #from} go to {@link #to}, in another slot, and replace what is there. */
-    record Relocation(SlotKey from, SlotKey to, boolean keepsSource) implements Effect {}
+    record Relocation(SlotKey from, SlotKey to, boolean keepsSource) implements Across {
+        @Override
+        public void acceptAcross(AcrossVisitor visitor) throws RetryLaterException, InterruptedException {
+            visitor.visit(this);
+        }
+
+        @Override
+        public Keyed keyed() {
+            return new Keyed(from.words(), Set.of(from.slot(), to.slot()));
+        }
+    }
 
     /** One element goes from a list or set to another, in another slot. */
-    record Transfer(Words words, int fromSlot, int toSlot) implements Effect {
+    record Transfer(CommandWords words, int fromSlot, int toSlot) implements Across {
 
         public Transfer {
             int needed = words.is(0, "SMOVE") ? 4 : words.is(0, "LMOVE") ? 5 : 3;
@@ -39,25 +131,35 @@ public sealed interface Effect {
             }
         }
 
-        /** The element, if the command names it: that of a set. Else {@link #peek} tells it. */
+        @Override
+        public void acceptAcross(AcrossVisitor visitor) throws RetryLaterException, InterruptedException {
+            visitor.visit(this);
+        }
+
+        @Override
+        public Keyed keyed() {
+            return new Keyed(words, Set.of(fromSlot, toSlot));
+        }
+
+        /** The element of an SMOVE; null for a list, whose element {@link #peek} reads. */
         public byte @Nullable [] element() {
             return isSet() ? words.bytes(3) : null;
         }
 
-        /** Reads the element that will be taken from a list; of a set, whether it is there. */
-        public Words peek() {
+        /** The command that reads the list's element, or checks that the set has the member. */
+        public CommandWords peek() {
             return isSet()
                     ? command("SISMEMBER", words.bytes(1), words.bytes(3))
                     : command("LINDEX", words.bytes(1), ascii(takesLeft() ? "0" : "-1"));
         }
 
-        /** Adds the element to where it goes; comes first, so that it is never nowhere. A set may have it already. */
-        public Words put(byte[] element) {
+        /** The command that adds the element. It comes first, so the element is never missing. A set may have it already. */
+        public CommandWords put(byte[] element) {
             return command(isSet() ? "SADD" : putsLeft() ? "LPUSH" : "RPUSH", words.bytes(2), element);
         }
 
-        /** Removes the element from where it was. */
-        public Words take() {
+        /** The command that removes the element from its origin. */
+        public CommandWords take() {
             return isSet()
                     ? command("SREM", words.bytes(1), words.bytes(3))
                     : command(takesLeft() ? "LPOP" : "RPOP", words.bytes(1));
@@ -75,31 +177,38 @@ public sealed interface Effect {
             return !words.is(0, "LMOVE") || words.is(4, "LEFT");
         }
 
-        private static Words command(String name, byte[]... arguments) {
+        private static CommandWords command(String name, byte[]... arguments) {
             byte[][] all = new byte[arguments.length + 1][];
             all[0] = ascii(name);
             System.arraycopy(arguments, 0, all, 1, arguments.length);
-            return Words.of(all);
-        }
-
-        private static byte[] ascii(String text) {
-            return text.getBytes(StandardCharsets.US_ASCII);
+            return CommandWords.of(all);
         }
     }
 
     /**
-     * One key is made of others, not all of which lie in its slot. It is what the command itself makes of copies of them
-     * under other names in that slot.
+     * One key is computed from others, some of which are in other slots. The target runs the command on temporary copies of those
+     * in the destination's slot.
      *
-     * @param slot of the key that is made
-     * @param destination the place of the key that is made
-     * @param strangers the places of those that it is made of and that lie in other slots
+     * @param slot of the destination
+     * @param destination the index of the destination among the words
+     * @param strangers the indexes of the keys in other slots
      */
-    record Computation(Words words, int slot, int destination, List<Integer> strangers) implements Effect {
+    record Computation(CommandWords words, int slot, int destination, List<Integer> strangers) implements Across {
+        @Override
+        public void acceptAcross(AcrossVisitor visitor) throws RetryLaterException, InterruptedException {
+            visitor.visit(this);
+        }
 
-        /** The command with other names in the places of its strangers. */
-        public Words with(Map<Integer, byte[]> names) {
-            Words changed = words;
+        @Override
+        public Keyed keyed() {
+            Set<Integer> slots = new HashSet<>(Set.of(slot));
+            strangers.forEach(place -> slots.add(words.slot(place)));
+            return new Keyed(words, slots);
+        }
+
+        /** The command with the temporary names in place of the {@link #strangers}. */
+        public CommandWords with(Map<Integer, byte[]> names) {
+            CommandWords changed = words;
             for (Map.Entry<Integer, byte[]> name : names.entrySet()) {
                 changed = changed.with(name.getKey(), name.getValue());
             }
@@ -107,58 +216,137 @@ public sealed interface Effect {
         }
     }
 
-    /** All keys of the current database, or of all databases, of the source shard that says so: of its slots only. */
-    record Flush(Words words, boolean allDatabases) implements Effect {}
+    /** Removes all keys of the current database, or of all databases, but only in the slots of the source shard. */
+    record Flush(CommandWords words, boolean allDatabases) implements Across {
+        @Override
+        public void acceptAcross(AcrossVisitor visitor) throws RetryLaterException, InterruptedException {
+            visitor.visit(this);
+        }
 
-    /** All keys of some slots. */
-    record FlushSlots(List<SlotRange> slots) implements Effect {}
+        @Override
+        public @Nullable Keyed keyed() {
+            return null;
+        }
+    }
 
-    /** Two databases change places. */
-    record SwapDatabases(Words words, int one, int other) implements Effect {}
+    /** Removes all keys of some slots. */
+    record FlushSlots(List<SlotRange> slots) implements Across {
+        @Override
+        public void acceptAcross(AcrossVisitor visitor) throws RetryLaterException, InterruptedException {
+            visitor.visit(this);
+        }
+
+        @Override
+        public @Nullable Keyed keyed() {
+            return null;
+        }
+    }
+
+    /** Swaps two databases. */
+    record SwapDatabases(CommandWords words, int one, int other) implements Effect {
+        @Override
+        public void accept(Visitor visitor) {
+            visitor.visit(this);
+        }
+    }
 
     /** A key goes, or is copied, from the current database to another one. */
-    record ToDatabase(SlotCommand command, int database) implements Effect {}
+    record ToDatabase(SlotCommand command, int database) implements Effect {
+        @Override
+        public void accept(Visitor visitor) {
+            visitor.visit(this);
+        }
+    }
 
     /**
-     * Libraries of functions change, on every primary of the target. Every source shard says so for itself.
+     * Changes function libraries on every primary of the target. Every source shard sends its own such command.
      *
-     * @param mayFail whether the target may answer that there is no such library, because another shard has said so before
+     * @param mayFail whether the library may be gone already, because another shard's command came first
      */
-    record Functions(Words words, boolean mayFail) implements Effect {}
+    record Functions(CommandWords words, boolean mayFail) implements Across {
+        @Override
+        public void acceptAcross(AcrossVisitor visitor) throws RetryLaterException, InterruptedException {
+            visitor.visit(this);
+        }
+
+        @Override
+        public @Nullable Keyed keyed() {
+            return null;
+        }
+    }
 
     /** A message to subscribers. It is not data. */
-    record Message(Words words) implements Effect {}
+    record Message(CommandWords words) implements Effect {
+        @Override
+        public void accept(Visitor visitor) {
+            visitor.visit(this);
+        }
+    }
 
     /** What follows is for another database. */
-    record Select(int database) implements Effect {}
+    record Select(int database) implements Effect {
+        @Override
+        public void accept(Visitor visitor) {
+            visitor.visit(this);
+        }
+    }
 
     /** What follows, up to {@link End}, is one unit. */
-    record Begin() implements Effect {}
+    record Begin() implements Effect {
+        @Override
+        public void accept(Visitor visitor) {
+            visitor.visit(this);
+        }
+    }
 
-    record End() implements Effect {}
+    record End() implements Effect {
+        @Override
+        public void accept(Visitor visitor) {
+            visitor.visit(this);
+        }
+    }
 
-    /** The source tells of slots that change hands. This is never a removal of keys, even where the source removes them. */
-    record SlotNews(Words words) implements Effect {}
+    /** The source reports that slots change their owner. This never removes keys, even where the source removes them. */
+    record SlotNews(CommandWords words) implements Effect {
+        @Override
+        public void accept(Visitor visitor) {
+            visitor.visit(this);
+        }
+    }
 
-    /** Nothing that is data. */
-    record Nothing() implements Effect {}
+    /** A command that changes no data. */
+    record Nothing() implements Effect {
+        @Override
+        public void accept(Visitor visitor) {
+            visitor.visit(this);
+        }
+    }
 
     /**
-     * A command that is not known here, or not to the target. What it made of its keys can only be read at the source.
+     * A command that sync or the target does not know. Its keys must be read again at the source.
      *
-     * @param reason why the copy has to stop in front of it if nobody knows its keys
+     * @param reason why the copy stops before the command if its keys are unknown too
      */
-    record Unsaid(Words words, String reason) implements Effect {}
+    record Unknown(CommandWords words, String reason) implements Effect {
+        @Override
+        public void accept(Visitor visitor) throws RetryLaterException, InterruptedException {
+            visitor.visit(this);
+        }
+    }
 
     /**
-     * It cannot be carried out, so the copy has to stop in front of it.
+     * A command that cannot be applied, so the copy stops before it.
      *
-     * @param reason the command's name, what is the matter with it and what to do, without any argument of it
+     * @param reason the command's name, the problem and the remedy, without any argument
      */
-    record Refused(String reason) implements Effect {}
+    record Refused(String reason) implements Effect {
+        @Override
+        public void accept(Visitor visitor) {
+            visitor.visit(this);
+        }
+    }
 
-    /** A key and its slot. */
-    record SlotKey(Words words, int place, int slot) {
+    record SlotKey(CommandWords words, int place, int slot) {
 
         public byte[] bytes() {
             return words.bytes(place);

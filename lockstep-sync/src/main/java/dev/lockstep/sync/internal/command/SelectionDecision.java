@@ -1,30 +1,31 @@
 package dev.lockstep.sync.internal.command;
 
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
 import dev.lockstep.sync.internal.key.KeyText;
-import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
 
-/** The decision what is left of a command where only some keys are copied. A pure function. */
+/** Decides what is left of a command when only some keys are copied. A pure function. */
 public final class SelectionDecision {
-    /* A key that is left out has no value here. So what a command does to it is left away; what it makes of it cannot be had,
-     * unless the command itself says so. Then the copy stops in front of it, since whatever it did would be a guess. */
+    /* The target lacks the value of an excluded key. So a write to such a key is dropped. A value computed from it is unknown,
+     * unless the command itself contains it. The copy then stops before the command, rather than guess. */
 
     /**
-     * What is left.
+     * What is left of a command.
      *
-     * @param words null if nothing is
-     * @param mayFindIt whether what it adds may be there already, since it stands for a command of which that was true
-     * @param refusal why it cannot be carried out, for people; null if it can
+     * @param words null if nothing is left
+     * @param mayFindIt whether the added element may exist already, as it may for the original command
+     * @param refusal why the command cannot be applied; null if it can
      */
     public record Left(
-            @Nullable Words words,
+            @Nullable CommandWords words,
             boolean mayFindIt,
             @Nullable String refusal) {
 
-        private static Left of(Words words) {
+        private static Left of(CommandWords words) {
             return new Left(words, false, null);
         }
     }
@@ -33,13 +34,8 @@ public final class SelectionDecision {
 
     private SelectionDecision() {}
 
-    /**
-     * Decides on one command. What is not known, or makes no sense, is left as it is if it names no key: {@link
-     * EffectDecision} refuses that.
-     *
-     * @param database in which it stands
-     */
-    public static Left of(Words words, int database, Selection selection) {
+    /** Decides on one command in the selected database. An unknown command is left to {@link EffectDecision} unchanged. */
+    public static Left of(CommandWords words, int database, Selection selection) {
         ReplicatedCommand command = ReplicatedCommand.of(words);
         if (command == null && !selection.hasDatabase(database)) {
             return NOTHING;
@@ -59,13 +55,13 @@ public final class SelectionDecision {
         }
     }
 
-    private static Left of(ReplicatedCommand command, Words words, int database, Selection selection) {
+    private static Left of(ReplicatedCommand command, CommandWords words, int database, Selection selection) {
         if (command == ReplicatedCommand.SWAPDB) {
             return swap(words, selection);
         }
         int[] keys = command.keys().of(words);
         if (keys.length == 0) {
-            return Left.of(words); // of whole databases the walk through the target takes only what is selected
+            return Left.of(words); // a flush removes only the selected keys anyway
         }
         IntPredicate taken = key -> selection.takes(database, words, key);
         return switch (command.span()) {
@@ -87,16 +83,21 @@ public final class SelectionDecision {
         };
     }
 
-    /** What goes from one key to another, each of which may be left out. */
+    /** Decides on a command that moves data from one key to another, either of which may be excluded. */
     private static Left between(
-            ReplicatedCommand command, Words words, boolean from, boolean to, Left leaves, @Nullable Left arrives) {
+            ReplicatedCommand command,
+            CommandWords words,
+            boolean from,
+            boolean to,
+            Left leaves,
+            @Nullable Left arrives) {
         if (from == to) {
             return from ? Left.of(words) : NOTHING;
         }
         return from ? leaves : arrives != null ? arrives : unknown(command, words);
     }
 
-    private static Left transfer(ReplicatedCommand command, Words words, boolean from, boolean to) {
+    private static Left transfer(ReplicatedCommand command, CommandWords words, boolean from, boolean to) {
         Effect.Transfer transfer = new Effect.Transfer(words, 0, 0);
         byte[] element = transfer.element();
         return between(
@@ -108,17 +109,17 @@ public final class SelectionDecision {
                 element == null ? null : new Left(transfer.put(element), true, null));
     }
 
-    private static Left move(Words words, int database, Selection selection) {
+    private static Left move(CommandWords words, int database, Selection selection) {
         Left gone = Left.of(removal(words, 1));
         boolean arrives = selection.takes(Math.toIntExact(words.number(2)), words, 1);
         return between(ReplicatedCommand.MOVE, words, selection.takes(database, words, 1), arrives, gone, null);
     }
 
-    private static Words removal(Words words, int key) {
-        return Words.of("DEL".getBytes(StandardCharsets.US_ASCII), words.bytes(key));
+    private static CommandWords removal(CommandWords words, int key) {
+        return CommandWords.of(ascii("DEL"), words.bytes(key));
     }
 
-    private static int otherDatabase(Words copy, int database) {
+    private static int otherDatabase(CommandWords copy, int database) {
         for (int i = 3; i < copy.count(); i++) {
             if (copy.is(i, "DB")) {
                 return Math.toIntExact(copy.number(i + 1));
@@ -127,7 +128,7 @@ public final class SelectionDecision {
         return database;
     }
 
-    private static Left together(ReplicatedCommand command, Words words, int[] keys, IntPredicate taken) {
+    private static Left together(ReplicatedCommand command, CommandWords words, int[] keys, IntPredicate taken) {
         List<Integer> chosen = chosen(keys, taken);
         if (chosen.isEmpty()) {
             return NOTHING;
@@ -135,12 +136,12 @@ public final class SelectionDecision {
         return chosen.size() == keys.length ? Left.of(words) : unknown(command, words);
     }
 
-    private static Left some(ReplicatedCommand command, Words words, int[] keys, IntPredicate taken) {
+    private static Left some(ReplicatedCommand command, CommandWords words, int[] keys, IntPredicate taken) {
         List<Integer> chosen = chosen(keys, taken);
         if (chosen.isEmpty()) {
             return NOTHING;
         }
-        return Left.of(chosen.size() == keys.length ? words : Portion.of(command, words, keys, chosen));
+        return Left.of(chosen.size() == keys.length ? words : CommandPart.of(command, words, keys, chosen));
     }
 
     private static List<Integer> chosen(int[] keys, IntPredicate taken) {
@@ -154,7 +155,7 @@ public final class SelectionDecision {
     }
 
     private static Left computed(
-            ReplicatedCommand command, Words words, int[] keys, IntPredicate taken, Selection selection) {
+            ReplicatedCommand command, CommandWords words, int[] keys, IntPredicate taken, Selection selection) {
         if (!taken.test(command.keys().destination(keys))) {
             return NOTHING;
         }
@@ -163,7 +164,7 @@ public final class SelectionDecision {
         return elsewhere || chosen(keys, taken).size() < keys.length ? unknown(command, words) : Left.of(words);
     }
 
-    private static Left unknown(ReplicatedCommand command, Words words) {
+    private static Left unknown(ReplicatedCommand command, CommandWords words) {
         int[] written = command.written(words);
         byte[] key = words.bytes(written[written.length - 1]);
         return new Left(
@@ -174,7 +175,7 @@ public final class SelectionDecision {
                         + " or nothing of it");
     }
 
-    private static Left swap(Words words, Selection selection) {
+    private static Left swap(CommandWords words, Selection selection) {
         int one = Math.toIntExact(words.number(1));
         int other = Math.toIntExact(words.number(2));
         boolean whole = selection.keys().isAll();

@@ -1,11 +1,12 @@
 package dev.lockstep.sync.internal.custody;
 
-import dev.lockstep.sync.internal.key.Slots;
+import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.SlotRange;
+import dev.lockstep.topology.internal.KeySlot;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Comparator;
@@ -19,18 +20,18 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which source shard is which of those that a target remembers, and which slots are its own: a pure decision.
+ * Matches the source's shards to the target's records, and assigns their slots: a pure decision.
  *
  * @param shards the shards that have slots, or have had some, by their numbers
- * @param slots of which their streams tell
- * @param unknown why what is remembered is of no use any more, so that everything has to be copied anew; null if it is
+ * @param slots the slots that each shard's stream covers
+ * @param unknown why the records are useless, so that a new full copy is needed; null if they are usable
  */
 public record ShardNumbers(
         Map<Integer, Shard> shards,
         Map<Integer, BitSet> slots,
         @Nullable String unknown) {
 
-    /** As if nothing were remembered. */
+    /** Numbers the shards as if the target had no records. */
     public static ShardNumbers fresh(List<Shard> shards) {
         return fresh(shards, null);
     }
@@ -44,14 +45,14 @@ public record ShardNumbers(
             }
             int number = numbered.size() + 1;
             numbered.put(number, shard);
-            slots.put(number, Slots.bits(shard.slots()));
+            slots.put(number, SlotSets.of(shard.slots()));
         }
         return new ShardNumbers(numbered, slots, why);
     }
 
     /**
-     * Recognises each shard by the history of its stream, else by its slots. One that is not remembered has come since, and has
-     * no slots yet as far as has been applied. One that is remembered and not there any more may have done what nobody heard of.
+     * Recognises each shard by the history of its stream, else by its slots. A shard without a record is new, and has no slots as
+     * far as the streams have been applied. A recorded shard that is gone may have had writes that never arrived.
      */
     public static ShardNumbers of(List<Shard> shards, List<ShardRecord> records) {
         if (records.isEmpty()) {
@@ -89,7 +90,7 @@ public record ShardNumbers(
         return claimed(shards, numbered, known.keySet());
     }
 
-    /** Of a shard's primary, and the one that it continues. */
+    /** The history of a shard's primary, and the one that it continues. */
     public static Set<String> histories(Shard shard) {
         Node primary = shard.primary();
         ReplicationInfo info = primary == null ? null : primary.info();
@@ -102,15 +103,15 @@ public record ShardNumbers(
                 : Set.of(info.position().history(), parent);
     }
 
-    /** So many slots of a shard are remembered of another, or the same. */
+    /** How many slots a shard and a record have in common. */
     private record Likeness(ShardRecord record, Shard shard, int slots) {}
 
     private static List<Likeness> likenesses(List<Shard> shards, List<ShardRecord> records) {
         List<Likeness> all = new ArrayList<>();
         for (ShardRecord record : records) {
             for (Shard shard : shards) {
-                BitSet common = Slots.bits(shard.slots());
-                common.and(Slots.bits(record.slots()));
+                BitSet common = SlotSets.of(shard.slots());
+                common.and(SlotSets.of(record.slots()));
                 if (!common.isEmpty()) {
                     all.add(new Likeness(record, shard, common.cardinality()));
                 }
@@ -125,13 +126,13 @@ public record ShardNumbers(
     }
 
     /**
-     * Who has which slot. Whoever takes one over is remembered with it first; the other one for a while too, and no longer than
-     * the slot is where it went.
+     * Assigns each slot. A lane that takes over a slot records it first. The former holder's record lists it too for a while, but
+     * only as long as the slot stays with the new holder.
      */
     private static ShardNumbers claimed(List<Shard> shards, Map<Integer, Shard> numbered, Set<ShardRecord> records) {
         Map<Integer, BitSet> slots = new HashMap<>();
         numbered.keySet().forEach(number -> slots.put(number, new BitSet()));
-        for (int slot = 0; slot < Slots.COUNT; slot++) {
+        for (int slot = 0; slot < KeySlot.COUNT; slot++) {
             List<Integer> claims = new ArrayList<>();
             for (ShardRecord record : records) {
                 if (contains(record.slots(), slot)) {

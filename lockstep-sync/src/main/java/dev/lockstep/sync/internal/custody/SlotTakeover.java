@@ -2,8 +2,8 @@ package dev.lockstep.sync.internal.custody;
 
 import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.sync.internal.source.SourceNodes;
-import dev.lockstep.sync.internal.trouble.Setback;
-import dev.lockstep.sync.internal.trouble.SourceMoved;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.trouble.SlotsMovedException;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.Map;
@@ -12,31 +12,31 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /**
- * Takes over the slots that come to one source shard, once all is applied that was done to them before. See {@link Custody}.
- * Confined to one thread.
+ * Takes over the slots that move to one source shard, once all earlier commands on them are applied. See {@link Custody}. Confined
+ * to one thread.
  */
 public final class SlotTakeover {
 
     private static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(200);
     private static final long LOOK_AGAIN_NANOS = TimeUnit.SECONDS.toNanos(5);
 
-    /** What a lane does besides. */
+    /** What the takeover needs from its lane. */
     public interface Keeping {
-        /** Throws if there is a reason not to go on. */
-        void check() throws Setback, InterruptedException;
+        /** Throws if the lane must stop. */
+        void check() throws RetryLaterException, InterruptedException;
 
         /** The offset up to which its stream has been received. */
         long received();
 
-        /** Whether it writes times of expiry with grace. */
+        /** Whether it writes expiry times with grace. */
         boolean isGraceful();
 
         /**
-         * Remembers in the target that these slots are its own, before they are.
+         * Records the slots in the target as the lane's own. Called before {@link Custody} assigns them.
          *
-         * @param late whether their keys may have times of expiry with grace
+         * @param late whether their keys may have expiry times with grace
          */
-        void gained(BitSet slots, boolean late) throws Setback, InterruptedException;
+        void gained(BitSet slots, boolean late) throws RetryLaterException, InterruptedException;
     }
 
     private final int lane;
@@ -45,7 +45,7 @@ public final class SlotTakeover {
     private final LongSupplier clock;
     private final Keeping keeping;
 
-    /** The slots that are cleared for everything received before the last question. */
+    /** The slots on which every unit up to {@code clearedTo} may be applied. */
     private BitSet cleared = new BitSet();
 
     private long clearedTo = -1;
@@ -60,12 +60,12 @@ public final class SlotTakeover {
     }
 
     /**
-     * Waits until something may be applied to slots that another lane had.
+     * Waits until a unit may be applied to slots that another lane held.
      *
-     * @param offset where the lane's stream tells of it
-     * @throws SourceMoved if nobody knows in which order it belongs
+     * @param offset of the unit in the lane's stream
+     * @throws SlotsMovedException if its order relative to the other streams is unknown
      */
-    void clear(Set<Integer> slots, long offset) throws Setback, InterruptedException {
+    void clear(Set<Integer> slots, long offset) throws RetryLaterException, InterruptedException {
         if (offset <= clearedTo && slots.stream().allMatch(cleared::get)) {
             return;
         }
@@ -73,7 +73,7 @@ public final class SlotTakeover {
         SlotRound round = ask(slots);
         for (int slot : slots) {
             if (!round.isOrdered(slot)) {
-                throw new SourceMoved("slot " + slot + " did not go from source shard "
+                throw new SlotsMovedException("slot " + slot + " did not go from source shard "
                         + custody.shard(custody.holder(slot)) + " to " + custody.shard(lane)
                         + ", where something was done to it (offset " + offset + ")");
             }
@@ -83,25 +83,25 @@ public final class SlotTakeover {
         clearedTo = received;
     }
 
-    /** Whether the shard serves a slot now, or takes what is left of it. */
-    public boolean takes(int slot) throws Setback, InterruptedException {
+    /** Whether the shard owns or imports a slot now. */
+    public boolean takes(int slot) throws RetryLaterException, InterruptedException {
         return mine().takes(slot);
     }
 
-    /** What the primary of the lane's shard says. */
-    SlotView mine() throws Setback, InterruptedException {
+    /** The slots as the primary of the lane's shard reports them. */
+    SlotView mine() throws RetryLaterException, InterruptedException {
         try {
             return nodes.view(custody.shard(lane)).slots();
-        } catch (SourceMoved e) {
+        } catch (SlotsMovedException e) {
             if (custody.slots(lane).isEmpty()) {
-                throw new Setback("nothing is left to be copied: " + e.getMessage());
+                throw new RetryLaterException("nothing is left to be copied: " + e.getMessage());
             }
             throw e;
         }
     }
 
-    /** Asks the primary of the lane's shard, and all that have had slots which it says are its own, or come to it. */
-    private SlotRound ask(Set<Integer> besides) throws Setback, InterruptedException {
+    /** Asks the primary of the lane's shard, and the primaries of the lanes that held the slots which it owns or imports. */
+    private SlotRound ask(Set<Integer> besides) throws RetryLaterException, InterruptedException {
         keeping.check();
         SlotView mine = mine();
         BitSet slots = mine.taken();
@@ -120,7 +120,7 @@ public final class SlotTakeover {
         return new SlotRound(mine, holders, theirs);
     }
 
-    private void await(SlotRound round) throws Setback, InterruptedException {
+    private void await(SlotRound round) throws RetryLaterException, InterruptedException {
         Map<Integer, Long> offsets = round.offsets();
         long since = clock.getAsLong();
         try {
@@ -136,19 +136,20 @@ public final class SlotTakeover {
         }
     }
 
-    /** After a failover offsets may count otherwise. */
-    private void checkHistories(SlotRound round) throws Setback, InterruptedException {
+    /** After a failover the awaited offsets may belong to another history. */
+    private void checkHistories(SlotRound round) throws RetryLaterException, InterruptedException {
         for (Map.Entry<Integer, SourceNodes.Seen> each : round.theirs().entrySet()) {
             String shard = custody.shard(each.getKey());
             String history = each.getValue().position().history();
             if (!nodes.view(shard).position().history().equals(history)) {
-                throw new Setback("source shard " + shard + " failed over while another one takes its slots");
+                throw new RetryLaterException(
+                        "source shard " + shard + " failed over while another one takes its slots");
             }
         }
     }
 
-    /** What has come as a whole is the lane's own. */
-    private void take(SlotRound round) throws Setback, InterruptedException {
+    /** Assigns the completely migrated slots to the lane. */
+    private void take(SlotRound round) throws RetryLaterException, InterruptedException {
         BitSet gained = new BitSet();
         BitSet ordered = new BitSet();
         boolean late = false;
@@ -168,17 +169,17 @@ public final class SlotTakeover {
             keeping.gained(gained, late);
             custody.give(gained, lane);
             if (late && !keeping.isGraceful()) {
-                throw new Setback("slots came from a shard that had not caught up");
+                throw new RetryLaterException("slots came from a shard that had not caught up");
             }
         }
     }
 
     /**
-     * Takes what has come to the lane's shard, though its stream need not tell of it; if others have come so far.
+     * Takes over the slots that moved to the shard, even without a command on them, if their former lanes have caught up.
      *
-     * @return whether the lane has what its shard owns, and nothing is on its way to it
+     * @return whether the lane has exactly its shard's slots, and none is importing
      */
-    public boolean settle() throws Setback, InterruptedException {
+    public boolean settle() throws RetryLaterException, InterruptedException {
         SlotRound round = ask(Set.of());
         settledAt = clock.getAsLong();
         if (custody.await(round.offsets(), clock, LOOK_NANOS)) {
@@ -194,11 +195,11 @@ public final class SlotTakeover {
     }
 
     /**
-     * Before the snapshot of a shard that has come to the cluster: waits for all others, since it may hold keys of theirs.
+     * Waits for all other lanes before the snapshot of a new shard is copied, since that may hold keys from them.
      *
-     * @return the slots that it takes keys of
+     * @return the slots that the shard owns or imports
      */
-    public BitSet join() throws Setback, InterruptedException {
+    public BitSet join() throws RetryLaterException, InterruptedException {
         Map<Integer, SourceNodes.Seen> theirs = new HashMap<>();
         for (Map.Entry<Integer, String> other : custody.shards().entrySet()) {
             if (other.getKey() != lane && !custody.slots(other.getKey()).isEmpty()) {
@@ -211,20 +212,20 @@ public final class SlotTakeover {
     }
 
     /**
-     * Before a full copy of the shard, whose snapshot has what it owned then.
+     * Checks the slots before a full copy, whose snapshot has the slots that the shard owned at that time.
      *
-     * @throws Setback if slots are on their way from it or to it
-     * @throws SourceMoved if it owns other slots than the lane has
+     * @throws RetryLaterException if slots are migrating or importing
+     * @throws SlotsMovedException if it owns other slots than the lane has
      */
-    public void checkRest() throws Setback, InterruptedException {
+    public void checkRest() throws RetryLaterException, InterruptedException {
         settle();
         SlotView mine = mine();
         if (!mine.isAtRest()) {
-            throw new Setback("slots of source shard " + custody.shard(lane)
+            throw new RetryLaterException("slots of source shard " + custody.shard(lane)
                     + " are moving; a full copy begins when they have stopped");
         }
         if (!mine.owned().equals(custody.slots(lane))) {
-            throw new SourceMoved("source shard " + custody.shard(lane) + " owns other slots than before");
+            throw new SlotsMovedException("source shard " + custody.shard(lane) + " owns other slots than before");
         }
     }
 }

@@ -2,33 +2,53 @@ package dev.lockstep.sync.internal.key;
 
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
+import java.util.List;
 
 /**
- * The keys that a copy keeps for itself in database 0 of its target. They are no part of the data.
+ * The keys that a copy keeps for itself in database 0 of its target. They are not part of the data.
  *
  * <pre>
  * {TAG}              how far a slot has come           written by SentTransaction, with the data
- *                    signs, in every 64th slot         Canaries
- * {TAG}:wait         something that WAIT waits for     Replicated
+ *                    canaries, in every 64th slot      Canaries
+ * {TAG}:wait         something that WAIT waits for     ReplicaWait
  * {TAG}:copy:N       only within one transaction       CrossSlots
- * {TAG of 0}:lanes   phase and position of each shard  TargetStore, by order of ShardMemory
+ * {TAG of 0}:lanes   phase and position of each shard  TargetStore, for ShardRecordWriter
  *                    which keys, and from where        TargetStore
  * {TAG of 0}:doubts  keys to be copied again           DoubtStore
  * {TAG of 0}:owner   whose target it is, and :epoch    Ownership
  * </pre>
  *
- * <p>What they mean for those who run a copy: docs/sync.md.
+ * <p>docs/sync.md explains them to operators.
  */
 public final class OwnKeys {
 
-    /** All of them begin so. */
     public static final String PREFIX = "lockstep:ck:";
+
+    private static final String SLOT_0 = checkpoints(0);
+
+    public static final String RECORDS = SLOT_0 + ":lanes";
+    public static final String OWNER = SLOT_0 + ":owner";
+    public static final String EPOCH = SLOT_0 + ":epoch";
+    public static final String DOUBTS = SLOT_0 + ":doubts";
+
+    /** All that outlast a transaction in a target that is not sharded. */
+    public static final List<String> UNSHARDED = List.of(SLOT_0, RECORDS, OWNER, EPOCH, waitMarker(0), DOUBTS);
 
     private static final byte[] BEGINNING = PREFIX.getBytes(StandardCharsets.US_ASCII);
 
     private OwnKeys() {}
 
-    /** What all of them begin with. */
+    /** The hash with a slot's checkpoints, one field for each source shard. The key is in that slot. */
+    public static String checkpoints(int slot) {
+        return PREFIX + "{" + SlotTags.of(slot) + "}";
+    }
+
+    /** The key that a connection writes so that WAIT has a write to wait for. */
+    public static String waitMarker(int slot) {
+        return checkpoints(slot) + ":wait";
+    }
+
+    /** {@link #PREFIX} as bytes. */
     public static byte[] beginning() {
         return BEGINNING.clone();
     }

@@ -1,57 +1,53 @@
 package dev.lockstep.sync.internal.outlet;
 
-import dev.lockstep.sync.internal.command.Words;
-import dev.lockstep.sync.internal.key.Slots;
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.trouble.Divergence;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.DivergenceException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.internal.KeySlot;
 import java.nio.charset.StandardCharsets;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
-/** Signs all over a target which vanish when it loses what it was given of a source shard. Confined to one thread. */
+/** Markers across the target that vanish if it loses the data of a source shard. Confined to one thread. */
 public final class Canaries {
-    /* Who empties a target, and a server that comes back without its data, takes the signs along with everything else. The
-     * checkpoints do not show that: a slot without one is one for which there was nothing to do, and the next transaction
-     * writes it anew. So each sign is written once. They lie in every 64th slot, so that each node has some, unless it
-     * owns hardly anything.
+    /* A flush of the target removes the canaries with everything else, and so does a server that restarts without its
+     * data. The checkpoints do not show such a loss: a slot without one looks like a slot that had no writes, and the
+     * next transaction recreates it. So each canary is written only once. Every 64th slot has one, so each node has
+     * some unless it owns very few slots.
      *
-     * A server that comes back with older data than it had, from an RDB or an AOF that lacks the latest writes, has the signs.
-     * What the target remembers of the source shard lies elsewhere, and speaks of what that server has lost as well. So it
-     * is written beside each sign too, and there it goes back with the data. The earliest of all these is where the copy has
-     * to go on: what other servers hold beyond that, their checkpoints say. */
+     * A server that restarts from an RDB or AOF without the latest writes still has its canaries. The shard's record is on another
+     * server, and still claims the lost writes. So the record is also written beside each canary, where it falls back together with
+     * the data. The copy resumes from the earliest of these records. The checkpoints say what other servers hold beyond that. */
 
     static final int EVERY = 64;
     private static final String LOST = "the target was emptied, or a server of it has come back without its data";
     private static final long LOOK_EVERY = TimeUnit.SECONDS.toNanos(1);
 
-    private final Outlets outlets;
-    private final Duration patience;
+    private final TargetNodes primaries;
     private final ShardRecord record;
     private final String field;
     private final String value;
     private final List<CompletableFuture<Reply>> asked = new ArrayList<>();
     private long askedAt;
 
-    public Canaries(Outlets outlets, ShardRecord record, Duration patience) {
-        this.outlets = outlets;
-        this.patience = patience;
+    public Canaries(TargetNodes primaries, ShardRecord record) {
+        this.primaries = primaries;
         this.record = record;
         this.field = TargetStore.field(record.lane()) + ":sign";
         this.value = Long.toString(record.copyId());
     }
 
-    /** Puts them there. */
-    public void write() throws Setback, InterruptedException {
+    public void write() throws RetryLaterException, InterruptedException {
         await(send("HSET", field, value));
     }
 
-    /** Writes beside them what is remembered from now on. */
-    void remember(ShardRecord latest) throws Setback, InterruptedException {
+    /** Writes the latest record beside each canary. */
+    void remember(ShardRecord latest) throws RetryLaterException, InterruptedException {
         await(send("HSET", beside(), latest.toString()));
     }
 
@@ -60,12 +56,12 @@ public final class Canaries {
     }
 
     /**
-     * Looks whether all are there.
+     * Checks that all canaries exist.
      *
-     * @return from where on the copy has to go on
-     * @throws Divergence if one is missing, or a server has come back with data that are too old
+     * @return the record from which the copy must resume
+     * @throws DivergenceException if one is missing, or a server has come back with data that are too old
      */
-    public ShardRecord check() throws Setback, InterruptedException {
+    public ShardRecord check() throws RetryLaterException, InterruptedException {
         List<CompletableFuture<Reply>> replies = send("HGET", field);
         List<CompletableFuture<Reply>> besides = send("HGET", beside());
         await(replies);
@@ -74,18 +70,14 @@ public final class Canaries {
         for (Reply told : await(besides)) {
             String text = Replies.text(told);
             if (text == null) {
-                throw new Divergence(LOST);
+                throw new DivergenceException(LOST);
             }
             earliest = ShardRecord.parse(record.lane(), text).until(earliest);
         }
         return earliest;
     }
 
-    /**
-     * Looks now and then whether they are there, without waiting.
-     *
-     * @throws Divergence if one was missing
-     */
+    /** Checks once a second, without waiting, and throws {@link DivergenceException} if a canary was missing. */
     void turn(long now) {
         if (asked.isEmpty() && now - askedAt >= LOOK_EVERY) {
             askedAt = now;
@@ -98,24 +90,24 @@ public final class Canaries {
 
     private List<CompletableFuture<Reply>> send(String command, String... arguments) {
         List<CompletableFuture<Reply>> replies = new ArrayList<>();
-        for (int slot = 0; slot < (outlets.isSharded() ? Slots.COUNT : 1); slot += EVERY) {
-            List<String> words = new ArrayList<>(List.of(command, Checkpoint.key(slot)));
+        for (int slot = 0; slot < (primaries.isSharded() ? KeySlot.COUNT : 1); slot += EVERY) {
+            List<String> words = new ArrayList<>(List.of(command, OwnKeys.checkpoints(slot)));
             words.addAll(List.of(arguments));
-            replies.add(outlets.of(slot).replies(patience).send(Words.of(words.toArray(String[]::new))));
+            replies.add(primaries.of(slot).replies().send(CommandWords.of(words.toArray(String[]::new))));
         }
         return replies;
     }
 
-    private List<Reply> await(List<CompletableFuture<Reply>> replies) throws Setback, InterruptedException {
-        Replies any = outlets.records().replies(patience);
+    private List<Reply> await(List<CompletableFuture<Reply>> replies) throws RetryLaterException, InterruptedException {
+        Replies any = primaries.records().replies();
         List<Reply> told = new ArrayList<>();
         for (CompletableFuture<Reply> reply : replies) {
-            told.add(any.await(reply, Words.of("HGET")));
+            told.add(any.await(reply, CommandWords.of("HGET")));
         }
         return told;
     }
 
-    /** An error says nothing of what is there. */
+    /** An error reply proves nothing, and is ignored. */
     private void judge(List<CompletableFuture<Reply>> replies) {
         for (CompletableFuture<Reply> reply : replies) {
             if (reply.isCompletedExceptionally() || reply.join() instanceof Reply.Failure) {
@@ -123,7 +115,7 @@ public final class Canaries {
             }
             byte[] seen = Replies.bytes(reply.join());
             if (seen == null || !value.equals(new String(seen, StandardCharsets.US_ASCII))) {
-                throw new Divergence(LOST);
+                throw new DivergenceException(LOST);
             }
         }
     }

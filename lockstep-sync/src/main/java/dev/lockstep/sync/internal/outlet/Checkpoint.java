@@ -1,31 +1,19 @@
 package dev.lockstep.sync.internal.outlet;
 
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.key.SlotTags;
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.nio.charset.StandardCharsets;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The place in the stream of one source shard up to which a slot of the target has come: written with the data, in the same
- * transaction.
+ * How far one slot of the target has come in the stream of one source shard. It is written in the same transaction as the data.
  *
- * @param copyId of the full copy that came before; what another one has left behind says nothing
+ * @param copyId of the preceding full copy; a checkpoint with another id is ignored
  * @param offset the end of the last unit that the slot holds
  */
 public record Checkpoint(long copyId, long offset) {
 
-    /** The key that holds a slot's checkpoints, in that slot: a hash with a field for each source shard. */
-    public static String key(int slot) {
-        return OwnKeys.PREFIX + "{" + SlotTags.of(slot) + "}";
-    }
-
-    /**
-     * Reads what a field holds.
-     *
-     * @return null if there is none
-     * @throws Obstacle if it is no checkpoint
-     */
+    /** Parses a stored checkpoint; null for none. Throws {@link OperatorNeededException} for any other text. */
     static @Nullable Checkpoint parse(byte @Nullable [] text) {
         if (text == null) {
             return null;
@@ -36,7 +24,7 @@ public record Checkpoint(long copyId, long offset) {
             return new Checkpoint(
                     Long.parseLong(seen.substring(0, Math.max(0, colon))), Long.parseLong(seen.substring(colon + 1)));
         } catch (NumberFormatException e) {
-            throw new Obstacle(
+            throw new OperatorNeededException(
                     "A checkpoint in the target says \"" + seen
                             + "\"; expected COPY:OFFSET. Somebody has written to a key that begins with "
                             + OwnKeys.PREFIX + ". Delete these keys for a new full copy",

@@ -6,10 +6,12 @@ import dev.lockstep.sync.internal.key.HashKey;
 import dev.lockstep.sync.internal.key.KeyHashes;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.server.ExpiryTimes;
-import dev.lockstep.sync.internal.server.Link;
-import dev.lockstep.sync.internal.server.LinkOpener;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.server.ServerLink;
+import dev.lockstep.sync.internal.server.ServerLinkOpener;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.TopologyWatcher;
 import io.netty.channel.EventLoopGroup;
 import java.time.Duration;
 import java.util.Set;
@@ -18,40 +20,32 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 
-/** The things that the copies of all source shards into one target have in common. Thread-safe. */
+/** What the copies of all source shards into one target share. Thread-safe. */
 public final class CopyContext {
 
     private static final long UNANSWERED_BYTES = 4 << 20;
 
-    private final Target target;
-    private final Doors doors;
+    private final TargetTopology target;
+    private final ServerLinkOpener opener;
+    private final EventLoopGroup loops;
     private final Ownership ownership;
     private final Duration patience;
-    private final Clocks clocks;
+    private final LongSupplier clock;
+    private final LongSupplier wallClock;
     private final Libraries libraries = new Libraries();
-    private final Asked asked;
+    private final Options options;
     private final Set<Integer> liveOnce = ConcurrentHashMap.newKeySet();
     private volatile TargetFacts facts = new TargetFacts(new TargetShape(false, 1), null, new HashKey(0, 0), () -> 0);
 
     /**
-     * The time.
-     *
-     * @param nanos monotonic nanoseconds
-     * @param millis milliseconds since 1970
-     */
-    public record Clocks(LongSupplier nanos, LongSupplier millis) {}
-
-    /**
-     * What is wanted.
+     * The user's choices, as the copies of the shards need them.
      *
      * @param source as the user has named it, without secrets
-     * @param selection what is copied
-     * @param throttle how fast at the most
-     * @param replacesByNothing whether a source without a key may have the target's keys removed
+     * @param replacesByNothing whether an empty source may empty the target
      * @param acceptsLoss whether a source that has lost its data is copied all the same
-     * @param leftOut told, for people, what cannot be copied
+     * @param leftOut receives a warning for each thing that cannot be copied
      */
-    public record Asked(
+    public record Options(
             String source,
             Selection selection,
             Throttle throttle,
@@ -59,16 +53,26 @@ public final class CopyContext {
             boolean acceptsLoss,
             Consumer<String> leftOut) {}
 
-    /** Who connects to the target, and who drives the connections. */
-    public record Doors(LinkOpener opener, EventLoopGroup loops) {}
-
-    public CopyContext(Target target, Doors doors, Ownership ownership, Duration patience, Clocks clocks, Asked asked) {
-        this.asked = asked;
-        this.target = target;
-        this.doors = doors;
+    /**
+     * @param clock monotonic nanoseconds
+     * @param wallClock milliseconds since 1970
+     */
+    public CopyContext(
+            Deployment target,
+            TopologyWatcher watcher,
+            EventLoopGroup loops,
+            Ownership ownership,
+            LongSupplier clock,
+            LongSupplier wallClock,
+            Options options) {
+        this.target = new TargetTopology(target, watcher);
+        this.opener = new ServerLinkOpener(target);
+        this.patience = target.timeout();
+        this.loops = loops;
         this.ownership = ownership;
-        this.patience = patience;
-        this.clocks = clocks;
+        this.clock = clock;
+        this.wallClock = wallClock;
+        this.options = options;
     }
 
     void learnt(TargetFacts found) {
@@ -76,22 +80,21 @@ public final class CopyContext {
     }
 
     /** Connects to all primaries of the target. */
-    public Outlets connect() throws Setback, InterruptedException {
-        return Outlets.open(this);
+    public TargetNodes connect() throws RetryLaterException, InterruptedException {
+        return TargetNodes.open(this);
     }
 
     /** Connects to the node that keeps the target's records, before anybody owns it. */
-    Outlet connectToRecords() throws Setback, InterruptedException {
-        return Outlets.open(target.owners().get(0), this);
+    TargetNode connectToRecords() throws RetryLaterException, InterruptedException {
+        return TargetNodes.open(target.owners().get(0), this);
     }
 
-    /** An outlet that is not connected yet. */
-    Outlet outlet(NodeAddress node) {
-        return new Outlet(node, UNANSWERED_BYTES, clocks.nanos(), patience, asked.throttle());
+    TargetNode unconnected(NodeAddress node) {
+        return new TargetNode(node, UNANSWERED_BYTES, clock, patience, options.throttle());
     }
 
-    CompletableFuture<Link> open(Outlet outlet, String name) {
-        return doors.opener().open(doors.loops(), outlet.node(), name, outlet);
+    CompletableFuture<ServerLink> open(TargetNode primary, String name) {
+        return opener.open(loops, primary.node(), name, primary);
     }
 
     public TargetShape shape() {
@@ -106,7 +109,7 @@ public final class CopyContext {
         return format;
     }
 
-    /** How the target tells when keys expire. */
+    /** How the target reports expiry times. */
     ExpiryTimes expiries() {
         RdbFormat format = facts.format();
         return format != null && !format.knows(RdbFormat.REDIS_7) ? ExpiryTimes.LEFT : ExpiryTimes.ABSOLUTE;
@@ -116,12 +119,12 @@ public final class CopyContext {
         return facts.shape().databases();
     }
 
-    /** A number like no other. */
+    /** A random id for a full copy. */
     public long newCopyId() {
         return facts.random().getAsLong();
     }
 
-    /** For the keys of a snapshot. */
+    /** An empty set for the keys of a snapshot, bounded by the size of the heap. */
     public KeyHashes noKeys() {
         return new KeyHashes(
                 facts.hashKey(), KeyHashes.most(Runtime.getRuntime().maxMemory()));
@@ -131,26 +134,26 @@ public final class CopyContext {
         return libraries;
     }
 
-    /** No key, of those that are met on the way. */
+    /** An empty set without a bound, for the keys that the stream names. */
     public KeyHashes noneMet() {
         return new KeyHashes(facts.hashKey());
     }
 
     public String source() {
-        return asked.source();
+        return options.source();
     }
 
     public Selection selection() {
-        return asked.selection();
+        return options.selection();
     }
 
     public boolean replacesByNothing() {
-        return asked.replacesByNothing();
+        return options.replacesByNothing();
     }
 
     /** Whether the user has accepted that this source shard lost its data. That ends once its copy is live again. */
     public boolean acceptsLoss(int lane) {
-        return asked.acceptsLoss() && !liveOnce.contains(lane);
+        return options.acceptsLoss() && !liveOnce.contains(lane);
     }
 
     public void noteLive(int lane) {
@@ -158,10 +161,10 @@ public final class CopyContext {
     }
 
     public Consumer<String> leftOut() {
-        return asked.leftOut();
+        return options.leftOut();
     }
 
-    Target target() {
+    TargetTopology target() {
         return target;
     }
 
@@ -175,10 +178,10 @@ public final class CopyContext {
 
     /** Milliseconds since 1970. */
     public LongSupplier wallClock() {
-        return clocks.millis();
+        return wallClock;
     }
 
     public long now() {
-        return clocks.nanos().getAsLong();
+        return clock.getAsLong();
     }
 }

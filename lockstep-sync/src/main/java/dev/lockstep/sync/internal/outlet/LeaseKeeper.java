@@ -1,14 +1,15 @@
 package dev.lockstep.sync.internal.outlet;
 
-import dev.lockstep.sync.internal.command.Words;
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.server.Replies;
-import dev.lockstep.sync.internal.trouble.Obstacle;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Holds the target for this process, and prolongs its lease while it lives. Runs on a thread of its own. */
+/** Takes the target's lease for this process, and renews it on a thread of its own. */
 public final class LeaseKeeper implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(LeaseKeeper.class);
@@ -16,8 +17,8 @@ public final class LeaseKeeper implements AutoCloseable {
 
     private final CopyContext context;
     private final Thread thread;
-    private CopyMemory memory = CopyMemory.NOTHING;
-    private @Nullable Outlet outlet;
+    private CopyRecord memory = CopyRecord.NOTHING;
+    private @Nullable TargetNode primary;
     private volatile @Nullable RuntimeException failure;
 
     private LeaseKeeper(CopyContext context) {
@@ -26,14 +27,14 @@ public final class LeaseKeeper implements AutoCloseable {
         thread.setDaemon(true);
     }
 
-    /** Takes the target, looks at it, and keeps it. */
+    /** Takes the lease, reads the target's facts and records, and starts the renewals. */
     public static LeaseKeeper start(CopyContext context) throws InterruptedException {
         LeaseKeeper keeper = new LeaseKeeper(context);
         try {
             keeper.take();
-        } catch (Setback e) {
+        } catch (RetryLaterException e) {
             keeper.close();
-            throw new Obstacle("The target cannot be taken: " + e.getMessage());
+            throw new OperatorNeededException("The target cannot be taken: " + e.getMessage());
         } catch (RuntimeException e) {
             keeper.close();
             throw e;
@@ -42,35 +43,35 @@ public final class LeaseKeeper implements AutoCloseable {
         return keeper;
     }
 
-    private void take() throws Setback, InterruptedException {
+    private void take() throws RetryLaterException, InterruptedException {
         Replies node = node();
         context.ownership().acquire(node);
-        byte[] own = Replies.bytes(node.ask(Words.of("DUMP", Ownership.EPOCHS)));
+        byte[] own = Replies.bytes(node.ask(CommandWords.of("DUMP", OwnKeys.EPOCH)));
         if (own == null) {
-            throw new Setback("what was written there is gone again");
+            throw new RetryLaterException("what was written there is gone again");
         }
         context.learnt(TargetFacts.ask(node, context.target().isSharded(), own));
         memory = TargetStore.memory(node);
     }
 
-    private Replies node() throws Setback, InterruptedException {
-        Outlet now = outlet;
+    private Replies node() throws RetryLaterException, InterruptedException {
+        TargetNode now = primary;
         if (now == null || now.link().isLost()) {
             now = context.connectToRecords();
-            outlet = now;
+            primary = now;
         }
-        return now.replies(context.patience());
+        return now.replies();
     }
 
     private void disconnect() {
-        if (outlet != null) {
-            outlet.close();
-            outlet = null;
+        if (primary != null) {
+            primary.close();
+            primary = null;
         }
     }
 
-    /** What the target remembered of a copy when it was taken. */
-    public CopyMemory memory() {
+    /** The target's record of a copy at the time when the lease was taken. */
+    public CopyRecord memory() {
         return memory;
     }
 
@@ -79,7 +80,7 @@ public final class LeaseKeeper implements AutoCloseable {
             try {
                 Thread.sleep(RENEW_MILLIS);
                 context.ownership().renew(node());
-            } catch (Setback e) {
+            } catch (RetryLaterException e) {
                 LOG.info("The lease of the target could not be prolonged: {}", e.getMessage());
                 disconnect();
             } catch (InterruptedException e) {
@@ -99,7 +100,7 @@ public final class LeaseKeeper implements AutoCloseable {
         }
     }
 
-    /** Prolongs the lease no more. */
+    /** Stops renewing the lease. */
     public void rest() throws InterruptedException {
         thread.interrupt();
         thread.join();
@@ -110,10 +111,10 @@ public final class LeaseKeeper implements AutoCloseable {
         thread.interrupt();
         try {
             thread.join(context.patience().toMillis());
-            if (outlet != null) {
+            if (primary != null) {
                 context.ownership().release(node());
             }
-        } catch (Setback | RuntimeException e) {
+        } catch (RetryLaterException | RuntimeException e) {
             LOG.info("The lease of the target ends by itself: {}", e.getMessage());
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();

@@ -1,8 +1,8 @@
 package dev.lockstep.sync.internal.outlet;
 
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.trouble.Divergence;
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.DivergenceException;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.SlotRange;
 import java.util.HashMap;
 import java.util.List;
@@ -11,19 +11,19 @@ import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /**
- * The target's record of one source shard: from where on its stream has to be read again, or how far its full copy is. Lags
- * behind what the target holds, never before it. Immutable.
+ * The target's record of one source shard: the offset from which its stream must be read again, or the progress of its full copy.
+ * It may lag behind the target's data, but is never ahead. Immutable.
  *
  * @param lane a number that stays with the source shard
- * @param copyId like no other: a number for each full copy
+ * @param copyId a random id of the full copy
  * @param phase whether the full copy is done
  * @param history in which the offset counts
- * @param offset where the snapshot stands, then what every slot of the target holds
- * @param database selected there
- * @param copiedTo before which everything of the snapshot has been carried over
- * @param mends how often single keys have been put right since the full copy
+ * @param offset that of the snapshot; later the offset that every slot of the target has reached
+ * @param database the one selected at that offset
+ * @param copiedTo the position in the snapshot before which everything has been copied
+ * @param repairs how often single keys have been repaired since the full copy
  * @param snapshot to which snapshot {@code copiedTo} belongs
- * @param slots of which its stream tells, as far as has been applied: see {@code Custody}
+ * @param slots the slots that its stream covers, as far as it has been applied: see {@code Custody}
  */
 public record ShardRecord(
         int lane,
@@ -33,19 +33,19 @@ public record ShardRecord(
         long offset,
         int database,
         long copiedTo,
-        int mends,
+        int repairs,
         String snapshot,
         List<SlotRange> slots) {
 
-    /** Which part of the work is to be gone on with; what is to be done again goes back to an earlier one. */
+    /** Where the work resumes. The phase goes back if work must be repeated. */
     public enum Phase {
-        /** The snapshot is being carried over. */
+        /** The snapshot is being copied. */
         COPY,
-        /** The target holds the snapshot, and takes units of the stream; times of expiry have grace. */
+        /** The target holds the snapshot, and takes units of the stream; expiry times have grace. */
         CATCH_UP,
-        /** The target has been live, and is behind: some times of expiry have grace, and some keys may be gone too early. */
+        /** The target has been live, and is behind: some expiry times have grace, and some keys may be gone too early. */
         BEHIND,
-        /** The target has been in step, times of expiry are true. */
+        /** The target has been in step, expiry times are true. */
         LIVE,
         /** The target has been seen to differ: only a full copy helps. */
         DIVERGED
@@ -56,36 +56,37 @@ public record ShardRecord(
     }
 
     public ShardRecord in(Phase next) {
-        return new ShardRecord(lane, copyId, next, history, offset, database, copiedTo, mends, snapshot, slots);
+        return new ShardRecord(lane, copyId, next, history, offset, database, copiedTo, repairs, snapshot, slots);
     }
 
     public ShardRecord at(String newHistory, long newOffset, int newDatabase) {
         return new ShardRecord(
-                lane, copyId, phase, newHistory, newOffset, newDatabase, copiedTo, mends, snapshot, slots);
+                lane, copyId, phase, newHistory, newOffset, newDatabase, copiedTo, repairs, snapshot, slots);
     }
 
     public ShardRecord owning(List<SlotRange> newSlots) {
-        return new ShardRecord(lane, copyId, phase, history, offset, database, copiedTo, mends, snapshot, newSlots);
+        return new ShardRecord(lane, copyId, phase, history, offset, database, copiedTo, repairs, snapshot, newSlots);
     }
 
     public ShardRecord copiedTo(long newCopiedTo) {
-        return new ShardRecord(lane, copyId, phase, history, offset, database, newCopiedTo, mends, snapshot, slots);
+        return new ShardRecord(lane, copyId, phase, history, offset, database, newCopiedTo, repairs, snapshot, slots);
     }
 
-    public ShardRecord mended() {
-        return new ShardRecord(lane, copyId, phase, history, offset, database, copiedTo, mends + 1, snapshot, slots);
+    public ShardRecord repaired() {
+        return new ShardRecord(lane, copyId, phase, history, offset, database, copiedTo, repairs + 1, snapshot, slots);
     }
 
     /**
-     * From where on the copy has to go on, if a server of the target holds no more than it did when this was the record.
+     * The record to resume from, if a server of the target has only the data that it had when this record was written.
      *
      * @param latest written after this, or right before it
-     * @throws Divergence if nothing of the stream brings back what that server lacks
+     * @throws DivergenceException if the stream cannot restore what that server lacks
      */
     ShardRecord until(ShardRecord latest) {
         boolean isOlder = offset < latest.offset;
-        if (copyId != latest.copyId || mends < latest.mends || (isOlder && !slots.equals(latest.slots))) {
-            throw new Divergence("a server of the target has come back with data that is too old to continue from");
+        if (copyId != latest.copyId || repairs < latest.repairs || (isOlder && !slots.equals(latest.slots))) {
+            throw new DivergenceException(
+                    "a server of the target has come back with data that is too old to continue from");
         }
         ShardRecord earlier = isOlder ? this : latest;
         return earlier.copiedTo(Math.min(copiedTo, latest.copiedTo))
@@ -95,7 +96,7 @@ public record ShardRecord(
     /**
      * Reads what {@link #toString()} wrote.
      *
-     * @throws Obstacle if it is something else
+     * @throws OperatorNeededException if it is something else
      */
     public static ShardRecord parse(int lane, String text) {
         Map<String, String> fields = new HashMap<>();
@@ -121,7 +122,7 @@ public record ShardRecord(
                             .map(ShardRecord::range)
                             .toList());
         } catch (IllegalArgumentException e) {
-            throw new Obstacle(
+            throw new OperatorNeededException(
                     "The target's record of source shard " + lane + " says \"" + text + "\", which cannot be read ("
                             + e.getMessage() + "). Was it written by a newer version? Delete the keys that begin with "
                             + OwnKeys.PREFIX + " for a new full copy",
@@ -145,7 +146,8 @@ public record ShardRecord(
     @Override
     public String toString() {
         return "generation=" + copyId + " phase=" + phase + " history=" + history
-                + " offset=" + offset + " database=" + database + " mark=" + copiedTo + " mends=" + mends + " snapshot="
+                + " offset=" + offset + " database=" + database + " mark=" + copiedTo + " mends=" + repairs
+                + " snapshot="
                 + snapshot + " slots="
                 + slots.stream()
                         .map(range -> range.first() + "-" + range.last())

@@ -1,5 +1,7 @@
 package dev.lockstep.sync.internal.outlet;
 
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
 import dev.lockstep.sync.internal.command.Resp;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.KeyHashes;
@@ -7,11 +9,10 @@ import dev.lockstep.sync.internal.server.ExpiryTimes;
 import dev.lockstep.sync.internal.server.PassingErrors;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import io.netty.buffer.ByteBuf;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -20,54 +21,48 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A walk over all keys of a copy that its target has in some slots: to remove those that do not belong there, or to put their true times of
- * expiry in place. What the copy keeps for itself is passed over. Confined to one thread.
+ * Scans the copied keys in some slots of the target, to remove those that do not belong there or to restore their true expiry
+ * times. Skips the copy's own keys. Confined to one thread.
  */
 public final class Sweep {
 
     private static final int FEW_PAGES = 100;
-    private static final byte[] UNLINK = "UNLINK".getBytes(StandardCharsets.US_ASCII);
-    private static final byte[] PEXPIREAT = "PEXPIREAT".getBytes(StandardCharsets.US_ASCII);
+    private static final byte[] UNLINK = ascii("UNLINK");
+    private static final byte[] PEXPIREAT = ascii("PEXPIREAT");
 
-    private final Outlets outlets;
+    private final TargetNodes primaries;
     private final BitSet slots;
     private final Selection selection;
-    private final Duration patience;
 
-    /** @param slots by which keys are chosen; those of a Redis Cluster, even if the target is none */
-    public Sweep(Outlets outlets, BitSet slots, Selection selection, Duration patience) {
+    /** @param slots Redis Cluster slots, even if the target is not a cluster */
+    public Sweep(TargetNodes primaries, BitSet slots, Selection selection) {
         this.selection = selection;
-        this.outlets = outlets;
+        this.primaries = primaries;
         this.slots = slots;
-        this.patience = patience;
     }
 
     /** Removes all keys, of one database or (-1) of all. */
-    public void all(int only) throws Setback, InterruptedException {
-        walk(only, (node, outlet, database, keys) -> remove(outlet, keys)).run();
+    public void all(int only) throws RetryLaterException, InterruptedException {
+        walk(only, (node, primary, database, keys) -> remove(primary, keys)).run();
     }
 
     /** Removes the keys that are known not to be in this set. */
-    public void allBut(KeyHashes present) throws Setback, InterruptedException {
-        walk(-1, (node, outlet, database, keys) -> {
+    public void allBut(KeyHashes present) throws RetryLaterException, InterruptedException {
+        walk(-1, (node, primary, database, keys) -> {
                     keys.removeIf(key -> !present.lacks(database, ByteBuffer.wrap(key)));
-                    remove(outlet, keys);
+                    remove(primary, keys);
                 })
                 .run();
     }
 
-    /**
-     * The keys that the target has.
-     *
-     * @param lacking how many of them {@link #allBut} would remove
-     */
+    /** How many keys the target has, and how many of them {@link #allBut} would remove. */
     public record Count(long all, long lacking) {}
 
     /** Counts, and changes nothing. */
-    public Count count(KeyHashes present) throws Setback, InterruptedException {
+    public Count count(KeyHashes present) throws RetryLaterException, InterruptedException {
         long[] all = {0};
         long[] lacking = {0};
-        walk(-1, (node, outlet, database, keys) -> {
+        walk(-1, (node, primary, database, keys) -> {
                     all[0] += keys.size();
                     lacking[0] += keys.stream()
                             .filter(key -> present.lacks(database, ByteBuffer.wrap(key)))
@@ -77,10 +72,10 @@ public final class Sweep {
         return new Count(all[0], lacking[0]);
     }
 
-    /** Whether no such key is found. If there may be many others to be looked through, they are not: then it says no. */
-    public boolean findsNothing() throws Setback, InterruptedException {
+    /** Whether the target has no such key. Returns false if a few pages of a scan do not settle that. */
+    public boolean findsNothing() throws RetryLaterException, InterruptedException {
         boolean[] found = {false};
-        KeyWalk walk = walk(-1, (node, outlet, database, keys) -> found[0] |= !keys.isEmpty());
+        KeyWalk walk = walk(-1, (node, primary, database, keys) -> found[0] |= !keys.isEmpty());
         for (int page = 0; page < FEW_PAGES; page++) {
             boolean more = walk.page();
             if (found[0]) {
@@ -93,28 +88,28 @@ public final class Sweep {
         return false;
     }
 
-    /** Whether such a key is found, however many others have to be looked through. */
-    public boolean findsSome() throws Setback, InterruptedException {
+    /** Whether the target has such a key. Scans as far as needed. */
+    public boolean findsSome() throws RetryLaterException, InterruptedException {
         boolean[] found = {false};
-        KeyWalk walk = walk(-1, (node, outlet, database, keys) -> found[0] |= !keys.isEmpty());
+        KeyWalk walk = walk(-1, (node, primary, database, keys) -> found[0] |= !keys.isEmpty());
         while (walk.page() && !found[0]) {
-            // on
+            // until a key is found
         }
         return found[0];
     }
 
-    /** Puts true times in the place of those with {@link ExpiryGrace#GRACE grace}, page by page. */
-    public KeyWalk trueTimes() throws Setback, InterruptedException {
+    /** Removes the {@link ExpiryGrace#GRACE grace} from expiry times, page by page. */
+    public KeyWalk trueTimes() throws RetryLaterException, InterruptedException {
         return new KeyWalk(
-                outlets,
+                primaries,
                 new KeyWalk.Scope(slots, selection, -1),
                 KeyWalk.Wanted.EXPIRING,
-                patience,
-                (node, outlet, database, keys) -> trueTimes(node, outlet, keys));
+                (node, primary, database, keys) -> trueTimes(node, primary, keys));
     }
 
-    /** The same for keys of one node and of its database that is selected. */
-    static void trueTimes(Replies node, Outlet outlet, List<byte[]> keys) throws Setback, InterruptedException {
+    /** Removes the grace from some keys in the selected database of one node. */
+    static void trueTimes(Replies node, TargetNode primary, List<byte[]> keys)
+            throws RetryLaterException, InterruptedException {
         if (keys.isEmpty()) {
             return;
         }
@@ -122,7 +117,7 @@ public final class Sweep {
         long clock = expiries.clock(node);
         long[] times = new long[keys.size()];
         int[] told = {0};
-        call(outlet, keys, expiries.command(), null, reply -> times[told[0]++] = expiries.of(reply, clock));
+        call(primary, keys, expiries.command(), null, reply -> times[told[0]++] = expiries.of(reply, clock));
         List<byte[]> graced = new ArrayList<>();
         List<byte[]> late = new ArrayList<>();
         for (int i = 0; i < times.length; i++) {
@@ -131,38 +126,43 @@ public final class Sweep {
                 late.add(number(ExpiryGrace.trueTime(times[i])));
             }
         }
-        call(outlet, graced, PEXPIREAT, late, reply -> {});
+        call(primary, graced, PEXPIREAT, late, reply -> {});
     }
 
     private static byte[] number(long number) {
-        return Long.toString(number).getBytes(StandardCharsets.US_ASCII);
+        return ascii(Long.toString(number));
     }
 
-    private KeyWalk walk(int only, KeyWalk.Step step) throws Setback, InterruptedException {
-        return new KeyWalk(outlets, new KeyWalk.Scope(slots, selection, only), KeyWalk.Wanted.ALL, patience, step);
+    private KeyWalk walk(int only, KeyWalk.Step step) throws RetryLaterException, InterruptedException {
+        return new KeyWalk(primaries, new KeyWalk.Scope(slots, selection, only), KeyWalk.Wanted.ALL, step);
     }
 
-    private static void remove(Outlet outlet, List<byte[]> keys) throws Setback, InterruptedException {
-        call(outlet, keys, UNLINK, null, reply -> {});
+    private static void remove(TargetNode primary, List<byte[]> keys) throws RetryLaterException, InterruptedException {
+        call(primary, keys, UNLINK, null, reply -> {});
     }
 
     /**
      * Sends a command for each of these keys, all at once, and waits for the replies.
      *
-     * @param more what stands behind each key; null for nothing
+     * @param more the argument after each key; null for none
      */
     private static void call(
-            Outlet outlet, List<byte[]> keys, byte[] command, @Nullable List<byte[]> more, Consumer<Reply> receiver)
-            throws Setback, InterruptedException {
+            TargetNode primary,
+            List<byte[]> keys,
+            byte[] command,
+            @Nullable List<byte[]> more,
+            Consumer<Reply> receiver)
+            throws RetryLaterException, InterruptedException {
         if (keys.isEmpty()) {
             return;
         }
-        // The walk for true times begins again whenever the stream is a second late, as it would be behind each page.
+        // Removing the grace is not throttled: it restarts whenever the stream is a second late, as it would be after
+        // each throttled page.
         boolean throttled = Arrays.equals(command, UNLINK);
         if (throttled) {
-            outlet.take(keys.size());
+            primary.take(keys.size());
         }
-        ByteBuf out = outlet.link().buffer(64 * keys.size());
+        ByteBuf out = primary.link().buffer(64 * keys.size());
         for (int i = 0; i < keys.size(); i++) {
             Resp.header(out, '*', more == null ? 2 : 3);
             Resp.bulk(out, command);
@@ -171,13 +171,13 @@ public final class Sweep {
                 Resp.bulk(out, more.get(i));
             }
         }
-        outlet.send(
+        primary.send(
                 out,
                 keys.size(),
                 reply -> {
                     if (reply instanceof Reply.Failure failure) {
-                        outlet.fail(new Outlet.Trouble(
-                                outlet.node() + " answered " + new String(command, StandardCharsets.US_ASCII)
+                        primary.fail(new TargetNode.Trouble(
+                                primary.node() + " answered " + new String(command, StandardCharsets.US_ASCII)
                                         + " with: " + failure.text(),
                                 !PassingErrors.isPassing(failure),
                                 -1));
@@ -185,6 +185,6 @@ public final class Sweep {
                     receiver.accept(reply);
                 },
                 throttled);
-        outlet.drain();
+        primary.drain();
     }
 }

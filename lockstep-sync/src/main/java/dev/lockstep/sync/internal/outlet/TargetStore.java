@@ -1,16 +1,15 @@
 package dev.lockstep.sync.internal.outlet;
 
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.command.Words;
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.key.SlotTags;
-import dev.lockstep.sync.internal.key.Slots;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.trouble.Divergence;
-import dev.lockstep.sync.internal.trouble.Setback;
-import java.nio.charset.StandardCharsets;
-import java.time.Duration;
+import dev.lockstep.sync.internal.trouble.DivergenceException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.internal.KeySlot;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
@@ -18,95 +17,86 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
-/**
- * Reads and writes what a target remembers of the copies that are made into it: how far each slot has come, and each source
- * shard. Confined to one thread.
- */
+/** Reads and writes the copy's records in the target: the progress of each slot and of each source shard. Confined to one thread. */
 public final class TargetStore {
 
-    public static final String RECORDS = OwnKeys.PREFIX + "{" + SlotTags.of(0) + "}:lanes";
-
-    private final Outlets outlets;
+    private final TargetNodes primaries;
     private final Replies records;
-    private final Duration patience;
     private @Nullable Canaries signs;
 
-    public TargetStore(Outlets outlets, Duration patience) {
-        this.outlets = outlets;
-        this.patience = patience;
-        this.records = outlets.records().replies(patience);
+    public TargetStore(TargetNodes primaries) {
+        this.primaries = primaries;
+        this.records = primaries.records().replies();
     }
 
-    /** What is remembered of a source shard; null if nothing is. */
+    /** Null if the target has no record of the shard. */
     @Nullable
-    public ShardRecord record(int lane) throws Setback, InterruptedException {
-        String text = Replies.text(records.ask(Words.of("HGET", RECORDS, Integer.toString(lane))));
+    public ShardRecord record(int lane) throws RetryLaterException, InterruptedException {
+        String text = Replies.text(records.ask(CommandWords.of("HGET", OwnKeys.RECORDS, Integer.toString(lane))));
         return text == null ? null : ShardRecord.parse(lane, text);
     }
 
-    /** All that is remembered. */
-    public static CopyMemory memory(Replies records) throws Setback, InterruptedException {
-        return CopyMemory.of(records.ask(Words.of("HGETALL", RECORDS)));
+    public static CopyRecord memory(Replies records) throws RetryLaterException, InterruptedException {
+        return CopyRecord.of(records.ask(CommandWords.of("HGETALL", OwnKeys.RECORDS)));
     }
 
-    /** Remembers what is copied from where, to be done before any source shard is remembered. */
-    public void write(Selection selection, DeploymentIdentity source) throws Setback, InterruptedException {
-        records.ask(Words.of(
+    /** Records the selection and the source. Must precede the record of any shard. */
+    public void write(Selection selection, DeploymentIdentity source) throws RetryLaterException, InterruptedException {
+        records.ask(CommandWords.of(
                 "HSET",
-                RECORDS,
-                CopyMemory.SELECTION,
+                OwnKeys.RECORDS,
+                CopyRecord.SELECTION,
                 selection.toString(),
-                CopyMemory.SOURCE,
+                CopyRecord.SOURCE,
                 source.toString(),
-                CopyMemory.FORMAT,
-                Integer.toString(CopyMemory.LATEST)));
+                CopyRecord.FORMAT,
+                Integer.toString(CopyRecord.LATEST)));
     }
 
-    /** Forgets the copy. What others of its keys say is of no use any more. */
-    public void forgetCopy() throws Setback, InterruptedException {
-        records.ask(Words.of("DEL", RECORDS, Notes.KEY));
+    /** Deletes the records, which makes the copy's other keys meaningless. */
+    public void forgetCopy() throws RetryLaterException, InterruptedException {
+        records.ask(CommandWords.of("DEL", OwnKeys.RECORDS, CopyNotes.KEY));
     }
 
-    /** Forgets a source shard. */
-    public void forget(int lane) throws Setback, InterruptedException {
-        records.ask(Words.of("HDEL", RECORDS, Integer.toString(lane)));
+    public void forget(int lane) throws RetryLaterException, InterruptedException {
+        records.ask(CommandWords.of("HDEL", OwnKeys.RECORDS, Integer.toString(lane)));
     }
 
-    /** Forgets all source shards, so that each is copied anew. What of them is copied stays as it is. */
-    public void forgetAll() throws Setback, InterruptedException {
-        List<String> words = new ArrayList<>(List.of("HDEL", RECORDS));
+    /** Deletes the records of all shards, so that each gets a new full copy. The copied data stays. */
+    public void forgetAll() throws RetryLaterException, InterruptedException {
+        List<String> words = new ArrayList<>(List.of("HDEL", OwnKeys.RECORDS));
         memory(records).lanes().forEach(record -> words.add(Integer.toString(record.lane())));
         if (words.size() > 2) {
-            records.ask(Words.of(
-                    words.toArray(String[]::new))); // at once: those that are left would go on without the others
+            records.ask(CommandWords.of(words.toArray(String[]::new)));
         }
     }
 
-    /** Remembers a source shard; first all over the target, see {@link Canaries}. */
-    public void write(ShardRecord record) throws Setback, InterruptedException {
+    /** Writes a shard's record, first beside the {@link Canaries}. */
+    public void write(ShardRecord record) throws RetryLaterException, InterruptedException {
         if (signs != null) {
             signs.remember(record);
         }
-        records.ask(
-                Words.of("HSET", RECORDS, Integer.toString(record.lane()), record.toString(), CopyMemory.BEGUN, "1"));
+        records.ask(CommandWords.of(
+                "HSET", OwnKeys.RECORDS, Integer.toString(record.lane()), record.toString(), CopyRecord.BEGUN, "1"));
     }
 
-    /** To be asked for what else is kept beside the records. */
+    /** The node of the records, for the other keys in their slot. */
     public Replies records() {
         return records;
     }
 
-    /** How far each slot has come that has taken something of this source shard since its last full copy. */
-    public Map<Integer, Long> checkpoints(ShardRecord record) throws Setback, InterruptedException {
+    /** The offset of each slot that this source shard has written to since its last full copy. */
+    public Map<Integer, Long> checkpoints(ShardRecord record) throws RetryLaterException, InterruptedException {
         Map<Integer, Long> offsets = new HashMap<>();
-        int slots = outlets.isSharded() ? Slots.COUNT : 1;
+        int slots = primaries.isSharded() ? KeySlot.COUNT : 1;
         String field = field(record.lane());
         List<CompletableFuture<Reply>> asked = new ArrayList<>(slots);
         for (int slot = 0; slot < slots; slot++) {
-            asked.add(outlets.of(slot).replies(patience).send(Words.of("HGET", Checkpoint.key(slot), field)));
+            asked.add(primaries.of(slot).replies().send(CommandWords.of("HGET", OwnKeys.checkpoints(slot), field)));
         }
         for (int slot = 0; slot < slots; slot++) {
-            Checkpoint checkpoint = Checkpoint.parse(Replies.bytes(records.await(asked.get(slot), Words.of("HGET"))));
+            Checkpoint checkpoint =
+                    Checkpoint.parse(Replies.bytes(records.await(asked.get(slot), CommandWords.of("HGET"))));
             if (checkpoint != null && checkpoint.copyId() == record.copyId()) {
                 offsets.put(slot, checkpoint.offset());
             }
@@ -114,14 +104,14 @@ public final class TargetStore {
         return offsets;
     }
 
-    /** From now on {@link #turn} looks whether the signs of this full copy are there. */
+    /** Makes {@link #turn} check the canaries of this full copy. */
     public Canaries watch(ShardRecord record) {
-        Canaries those = new Canaries(outlets, record, patience);
+        Canaries those = new Canaries(primaries, record);
         signs = those;
         return those;
     }
 
-    /** @throws Divergence if the target has lost what it was given */
+    /** @throws DivergenceException if the target has lost what it was given */
     public void turn(long now) {
         if (signs != null) {
             signs.turn(now);
@@ -134,6 +124,6 @@ public final class TargetStore {
     }
 
     public static byte[] fieldBytes(int lane) {
-        return field(lane).getBytes(StandardCharsets.US_ASCII);
+        return ascii(field(lane));
     }
 }

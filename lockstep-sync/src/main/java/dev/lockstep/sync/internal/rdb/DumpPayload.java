@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.rdb;
 
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.ByteBufUtil;
 import io.netty.buffer.Unpooled;
@@ -10,12 +10,11 @@ import java.nio.ByteOrder;
 import java.nio.charset.StandardCharsets;
 import java.util.Locale;
 
-/** A value as a server's DUMP gives it, brought into the form that another server's RESTORE takes. A pure function. */
+/** Converts one server's DUMP payload into the form that another server's RESTORE accepts. A pure function. */
 public final class DumpPayload {
-    /* A server refuses a payload whose version is beyond its own, and one without a checksum if it is older than 8.4. What
-     * counts for how the value is read is its type alone. So most payloads only need another version, and the checksum that
-     * goes with it. A type that the target does not know is written in its older form, as it is out of a snapshot: the payload
-     * becomes one, of a single key. */
+    /* A server refuses a payload with a later version than its own. Before 8.4 it also refuses one without a checksum. Only the
+     * type decides how the value is read. So most payloads need just another version and a new checksum. A type that the target
+     * lacks is rewritten in its older form, by wrapping the payload as a snapshot with one key. */
 
     private static final int FUNCTION = RdbType.FUNCTION.code;
     private static final int CHUNK = 1 << 20;
@@ -27,7 +26,7 @@ public final class DumpPayload {
     /**
      * The same value for the target; the same array if nothing has to be changed.
      *
-     * @throws Obstacle if it is damaged, or cannot cross
+     * @throws OperatorNeededException if it is damaged, or the target cannot take its type
      */
     public static byte[] forTarget(byte[] payload, RdbFormat target) {
         RdbFormat written = RdbFormat.ofPayload(payload);
@@ -36,7 +35,7 @@ public final class DumpPayload {
                 .getLong();
         long sum = Crc64.update(0, payload, 0, payload.length - Long.BYTES);
         if (seen != 0 && seen != sum) {
-            throw new Obstacle("A payload of " + payload.length + " bytes has the checksum "
+            throw new OperatorNeededException("A payload of " + payload.length + " bytes has the checksum "
                     + Long.toHexString(seen) + ", and its bytes give " + Long.toHexString(sum)
                     + ": it was damaged on its way");
         }
@@ -49,14 +48,14 @@ public final class DumpPayload {
         int code = payload[0] & 0xff;
         RdbType type = RdbType.of(code, written);
         if (type == null) {
-            throw new Obstacle("A payload of the form " + written.version() + " (" + written.servers()
+            throw new OperatorNeededException("A payload of the form " + written.version() + " (" + written.servers()
                     + ") begins with " + code + ", which is no type that is known. Use a version of Lockstep that knows"
                     + " this server");
         }
         RestoreStamp stamp = RestoreStamp.of(type, target);
         String refusal = stamp.refusal();
         if (refusal != null) {
-            throw new Obstacle(refusal);
+            throw new OperatorNeededException(refusal);
         }
         return code == FUNCTION || stamp.as() == type
                 ? stamped(payload, stamp.version())
@@ -93,12 +92,12 @@ public final class DumpPayload {
                 false);
         try {
             if (splitter.next() != RdbSplitter.Item.KEY) {
-                throw new Obstacle("A payload of " + payload.length + " bytes holds no value");
+                throw new OperatorNeededException("A payload of " + payload.length + " bytes holds no value");
             }
             CutValue value = splitter.value();
             String refusal = value.refusal(stamp);
             if (refusal != null) {
-                throw new Obstacle(refusal);
+                throw new OperatorNeededException(refusal);
             }
             ByteBuf out = Unpooled.buffer(payload.length);
             if (value.atHand(stamp)) {
@@ -106,15 +105,16 @@ public final class DumpPayload {
             } else {
                 RestorePayload again = value.payload(stamp);
                 while (again.writeChunk(out, CHUNK)) {
-                    // on
+                    // until the payload is complete
                 }
             }
             return ByteBufUtil.getBytes(out);
         } catch (IOException e) {
-            throw new Obstacle("A payload of " + payload.length + " bytes cannot be read: " + e.getMessage(), e);
+            throw new OperatorNeededException(
+                    "A payload of " + payload.length + " bytes cannot be read: " + e.getMessage(), e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-            throw new Obstacle("Interrupted while a payload was rewritten", e);
+            throw new OperatorNeededException("Interrupted while a payload was rewritten", e);
         }
     }
 }

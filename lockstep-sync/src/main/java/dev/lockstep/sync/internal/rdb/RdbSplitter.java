@@ -1,30 +1,28 @@
 package dev.lockstep.sync.internal.rdb;
 
 import dev.lockstep.sync.internal.key.KeyText;
-import dev.lockstep.sync.internal.key.Slots;
-import dev.lockstep.sync.internal.trouble.Obstacle;
-import dev.lockstep.sync.internal.trouble.SourceMoved;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.SlotsMovedException;
+import dev.lockstep.topology.internal.KeySlot;
 import java.io.IOException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A cursor over a snapshot that finds where each value begins and ends, and never decodes one. It waits for bytes that have
- * not arrived, and shows one item at a time: what it shows is valid until it goes on. Not thread-safe.
+ * A cursor over a snapshot that finds where each value begins and ends, and never decodes one. It waits for bytes that have not
+ * arrived, and shows one item at a time: what it shows is valid until it advances. Not thread-safe.
  *
- * <p>After an exception it is of no more use.
+ * <p>It cannot be used after an exception.
  */
 public final class RdbSplitter {
 
-    /*
-     * The file is a sequence of frames. Each begins with a byte: an operation above 240, or the type of a value, whose key
-     * and value follow. Operations that say something of the next key gather until it comes.
+    /* The file is a sequence of frames. Each begins with a byte: an opcode above 240, or the type of a value, whose key and value
+     * follow. Opcodes that describe the next key are collected until it comes.
      *
-     * A payload for RESTORE is the type byte and the value's bytes as they stand here, with a version and a checksum behind
-     * them. So it is enough to know where the value ends, and for that only its lengths are walked over. Where a length
-     * cannot be known the walk ends: nothing is guessed.
-     */
+     * A payload for RESTORE is the type byte and the value's bytes from the snapshot, followed by a version and a checksum. So it
+     * is enough to find where the value ends, which needs only its lengths. Where a length cannot be known the walk ends: nothing
+     * is guessed. */
 
-    /** What the cursor stands on. */
+    /** The kind of the current item. */
     public enum Item {
         /** A key with its value. */
         KEY,
@@ -36,7 +34,7 @@ public final class RdbSplitter {
 
     public static final int USUAL_WINDOW = 1 << 20;
 
-    /** Operations have numbers from here on; types are below. */
+    /** Valkey's opcode for slots that are being imported. */
     private static final int SLOTS_ON_THEIR_WAY = 243;
 
     private static final int FIRST_OPERATION = 240;
@@ -78,8 +76,8 @@ public final class RdbSplitter {
     /**
      * Goes to the next item; waits until all of it has arrived.
      *
-     * @throws Obstacle if the snapshot ends too early, is damaged, or has something of unknown length
-     * @throws IOException if the bytes cannot be had
+     * @throws OperatorNeededException if the snapshot ends too early, is damaged, or has something of unknown length
+     * @throws IOException if the bytes cannot be read
      */
     public Item next() throws IOException, InterruptedException {
         if (item == Item.END) {
@@ -91,12 +89,12 @@ public final class RdbSplitter {
             }
             item = advance();
             return item;
-        } catch (RdbDamage e) {
+        } catch (RdbDamageException e) {
             throw e.in(place());
         }
     }
 
-    /** Where the cursor is, by the keys that people know. */
+    /** Describes the cursor's position by the nearest key. */
     private String place() {
         if (value.isOpen() && value.type() == RdbType.FUNCTION) {
             return "in a function library";
@@ -144,7 +142,8 @@ public final class RdbSplitter {
                     if (!facts.format().isValkey()) {
                         throw unknown(code, at);
                     }
-                    throw new SourceMoved("the source made its snapshot while whole slots were on their way to it");
+                    throw new SlotsMovedException(
+                            "the source made its snapshot while whole slots were on their way to it");
                 }
                 default -> {
                     RdbType known = RdbType.of(code, facts.format());
@@ -159,7 +158,7 @@ public final class RdbSplitter {
         }
     }
 
-    private Obstacle unknown(int code, long at) throws IOException, InterruptedException {
+    private OperatorNeededException unknown(int code, long at) throws IOException, InterruptedException {
         String why = RdbUnknown.of(code, facts.format());
         String place = place();
         if (code < FIRST_OPERATION) {
@@ -167,11 +166,12 @@ public final class RdbSplitter {
                 readKey();
                 place = "before the key '" + KeyText.brief(key.data(), key.from(), key.length()) + "' (database " + db
                         + ")";
-            } catch (RdbDamage e) {
+            } catch (RdbDamageException e) {
                 place += " and before one that cannot be read";
             }
         }
-        return new Obstacle("The snapshot cannot be copied beyond byte " + at + ", " + place + ": there stands " + why);
+        return new OperatorNeededException(
+                "The snapshot cannot be copied beyond byte " + at + ", " + place + ": there stands " + why);
     }
 
     private void readKey() throws IOException, InterruptedException {
@@ -179,7 +179,7 @@ public final class RdbSplitter {
         window.pin();
         window.skipString(keyLimit);
         if (!key.readCopy(window.data(), window.pinned(), window.index(), keyLimit)) {
-            throw new RdbDamage(
+            throw new RdbDamageException(
                     "at byte " + at + " a key begins that has more than the " + keyLimit + " bytes that are taken");
         }
         keySeen = true;
@@ -188,7 +188,7 @@ public final class RdbSplitter {
     private void selectDb() throws IOException, InterruptedException {
         long number = window.count();
         if (number > Integer.MAX_VALUE) {
-            throw new RdbDamage("before byte " + window.position() + " the database " + number + " is chosen");
+            throw new RdbDamageException("before byte " + window.position() + " the database " + number + " is chosen");
         }
         db = (int) number;
         facts.beginSlot(-1, 0);
@@ -198,8 +198,8 @@ public final class RdbSplitter {
         long slot = window.count();
         long keys = window.count();
         window.count();
-        if (slot >= Slots.COUNT) {
-            throw new RdbDamage("before byte " + window.position() + " the slot " + slot + " begins");
+        if (slot >= KeySlot.COUNT) {
+            throw new RdbDamageException("before byte " + window.position() + " the slot " + slot + " begins");
         }
         facts.beginSlot((int) slot, keys);
     }
@@ -228,16 +228,16 @@ public final class RdbSplitter {
         long at = window.position();
         long written = window.eight();
         if (checked && written != 0 && written != sum) {
-            throw new Obstacle(
+            throw new OperatorNeededException(
                     "The snapshot's checksum at byte " + at + " is " + Long.toHexString(written)
                             + ", but the bytes before it give " + Long.toHexString(sum)
                             + ": they were damaged on their way or on"
                             + " disk. What was copied of them cannot be trusted; start the copy again.",
-                    new RdbDamage("its checksum is another one"));
+                    new RdbDamageException("its checksum is another one"));
         }
     }
 
-    /** What the snapshot says of itself, as far as it has been read. */
+    /** The snapshot's metadata, as far as it has been read. */
     public SnapshotFacts facts() {
         return facts;
     }
@@ -261,17 +261,16 @@ public final class RdbSplitter {
         return expireAt;
     }
 
-    /** For how long nobody had asked for the key, if the source evicts by that; -1 if it does not. */
+    /** The key's LRU idle time; -1 if the source does not evict by LRU. */
     long idleSeconds() {
         return idleSeconds;
     }
 
-    /** How often the key was asked for, as a server counts it (0 to 255), if the source evicts by that; -1 if it does not. */
+    /** The key's LFU counter, 0 to 255; -1 if the source does not evict by LFU. */
     int frequency() {
         return frequency;
     }
 
-    /** The current item's value. */
     public CutValue value() {
         return value;
     }

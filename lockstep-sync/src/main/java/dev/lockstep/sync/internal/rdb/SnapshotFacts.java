@@ -1,19 +1,16 @@
 package dev.lockstep.sync.internal.rdb;
 
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.util.LinkedHashMap;
 import java.util.LinkedHashSet;
 import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
-/**
- * The facts that a snapshot tells of itself, as far as it has been read: its form, how many keys it holds, and notes of its
- * server.
- */
+/** A snapshot's metadata, as far as it has been read: its format, its number of keys, and the server's auxiliary fields. */
 public final class SnapshotFacts {
 
-    /** Servers write about ten notes; a damaged snapshot shall not fill the memory. */
+    /** Servers write about ten notes; a damaged snapshot must not fill the memory. */
     private static final int NOTES = 64;
 
     private final Map<String, String> notes = new LinkedHashMap<>();
@@ -76,7 +73,8 @@ public final class SnapshotFacts {
         try {
             return value == null ? otherwise : Long.parseLong(value);
         } catch (NumberFormatException e) {
-            throw new Obstacle("The snapshot's note '" + name + "' is '" + value + "'; expected a number", e);
+            throw new OperatorNeededException(
+                    "The snapshot's note '" + name + "' is '" + value + "'; expected a number", e);
         }
     }
 

@@ -1,20 +1,21 @@
 package dev.lockstep.sync.internal.server;
 
-import dev.lockstep.sync.internal.command.Words;
-import dev.lockstep.sync.internal.trouble.Setback;
-import java.nio.charset.StandardCharsets;
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Asks a server when keys expire, in the way that it knows. One before Redis 7.0 says only how much time is left, so its clock is
- * asked for too; that is exact to some milliseconds, as the times are that it sends to its replicas.
+ * How a server is asked when a key expires. Before Redis 7.0 it reports only the time left, so its clock is read too. The result is
+ * then exact to some milliseconds, like the times that such a server sends to its replicas.
  */
 public enum ExpiryTimes {
     ABSOLUTE("PEXPIRETIME"),
     LEFT("PTTL");
 
-    private static final Words TIME = Words.of("TIME");
+    private static final CommandWords TIME = CommandWords.of("TIME");
 
     private final String command;
 
@@ -22,22 +23,21 @@ public enum ExpiryTimes {
         this.command = command;
     }
 
-    /** @param version as a node's topology tells it, such as {@code redis 6.2.11} */
+    /** @param version as the topology reports it, such as {@code redis 6.2.11} */
     public static ExpiryTimes of(@Nullable String version) {
         return version != null && version.matches("redis [1-6]\\..*") ? LEFT : ABSOLUTE;
     }
 
-    /** The command that asks for it. */
     public byte[] command() {
-        return command.getBytes(StandardCharsets.US_ASCII);
+        return ascii(command);
     }
 
-    public Words about(byte[] key) {
-        return Words.of(command(), key);
+    public CommandWords about(byte[] key) {
+        return CommandWords.of(command(), key);
     }
 
-    /** What the server's clock says, as far as that is needed, to be asked right before. */
-    public long clock(Replies node) throws Setback, InterruptedException {
+    /** The server's clock if {@link #LEFT} needs it, else 0. Call it right before asking for expiry times. */
+    public long clock(Replies node) throws RetryLaterException, InterruptedException {
         return this == LEFT ? millis(node.ask(TIME)) : 0;
     }
 
@@ -52,7 +52,7 @@ public enum ExpiryTimes {
 
     /** Milliseconds since 1970; -1 for a key that does not expire, -2 for none. */
     public long of(Reply reply, long clock) {
-        long told = reply instanceof Reply.Count count ? count.value() : -2;
+        long told = Replies.number(reply, -2);
         return told < 0 || this == ABSOLUTE ? told : clock + told;
     }
 }

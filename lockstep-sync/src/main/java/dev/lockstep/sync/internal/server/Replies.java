@@ -1,36 +1,38 @@
 package dev.lockstep.sync.internal.server;
 
-import dev.lockstep.sync.internal.command.Words;
-import dev.lockstep.sync.internal.trouble.Obstacle;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
+import dev.lockstep.topology.internal.InfoText;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
-/** Single questions to one node, whose answers are waited for. Confined to one thread. */
+/** Sends single commands to one node, and waits for the replies. Confined to one thread. */
 public final class Replies {
 
-    private static final Words MULTI = Words.of("MULTI");
-    private static final Words EXEC = Words.of("EXEC");
+    private static final CommandWords MULTI = CommandWords.of("MULTI");
+    private static final CommandWords EXEC = CommandWords.of("EXEC");
 
-    private final Link link;
+    private final ServerLink link;
     private final Duration patience;
 
-    public Replies(Link link, Duration patience) {
+    public Replies(ServerLink link, Duration patience) {
         this.link = link;
         this.patience = patience;
     }
 
-    public CompletableFuture<Reply> send(Words command) {
+    public CompletableFuture<Reply> send(CommandWords command) {
         return link.call(command);
     }
 
@@ -39,20 +41,20 @@ public final class Replies {
     }
 
     /** Sends a command and waits for its reply, which may be a refusal. */
-    public Reply askOrError(Words command) throws Setback, InterruptedException {
+    public Reply askOrError(CommandWords command) throws RetryLaterException, InterruptedException {
         return awaitOrError(send(command), command);
     }
 
     /** Sends a command and waits for its reply. */
-    public Reply ask(Words command) throws Setback, InterruptedException {
+    public Reply ask(CommandWords command) throws RetryLaterException, InterruptedException {
         return await(send(command), command);
     }
 
-    /** Sends commands that are carried out at one moment, and waits for their replies. */
-    public List<Reply> together(Words... commands) throws Setback, InterruptedException {
+    /** Sends commands in one transaction, and waits for their replies. */
+    public List<Reply> together(CommandWords... commands) throws RetryLaterException, InterruptedException {
         List<CompletableFuture<Reply>> queued = new ArrayList<>();
         queued.add(send(MULTI));
-        for (Words command : commands) {
+        for (CommandWords command : commands) {
             queued.add(send(command));
         }
         Reply told = ask(EXEC);
@@ -69,49 +71,50 @@ public final class Replies {
     /**
      * Waits for the reply to a command that was sent.
      *
-     * @throws Setback if it does not come, or is a refusal that may pass
-     * @throws Obstacle if it is another refusal
+     * @throws RetryLaterException if it does not come, or is a refusal that may pass
+     * @throws OperatorNeededException if it is another refusal
      */
-    public Reply await(CompletableFuture<Reply> reply, Words command) throws Setback, InterruptedException {
+    public Reply await(CompletableFuture<Reply> reply, CommandWords command)
+            throws RetryLaterException, InterruptedException {
         Reply told = awaitOrError(reply, command);
         if (told instanceof Reply.Failure failure) {
             String why = link.node() + " answered " + command.name() + " with: " + failure.text();
             if (PassingErrors.isPassing(failure)) {
-                throw new Setback(why);
+                throw new RetryLaterException(why);
             }
-            throw new Obstacle(why + advice(command, failure));
+            throw new OperatorNeededException(why + advice(command, failure));
         }
         return told;
     }
 
-    /** As {@link #await}, but a refusal is an answer too. */
-    public Reply awaitOrError(CompletableFuture<Reply> reply, Words command) throws Setback, InterruptedException {
+    /** As {@link #await}, but returns an error reply instead of throwing. */
+    public Reply awaitOrError(CompletableFuture<Reply> reply, CommandWords command)
+            throws RetryLaterException, InterruptedException {
         try {
             return reply.get(patience.toNanos(), TimeUnit.NANOSECONDS);
         } catch (TimeoutException e) {
-            throw new Setback(
+            throw new RetryLaterException(
                     link.node() + " did not answer " + command.name() + " within " + patience.toMillis() + " ms");
         } catch (ExecutionException e) {
-            throw Setback.of(e);
+            throw RetryLaterException.of(e);
         }
     }
 
-    /** Which node. */
     @Override
     public String toString() {
         return link.node().toString();
     }
 
-    private static String advice(Words command, Reply.Failure failure) {
+    private static String advice(CommandWords command, Reply.Failure failure) {
         return failure.is("NOPERM") ? "; grant its user the permission to call " + command.name() : "";
     }
 
-    /** The bytes of a bulk; null for nothing. */
+    /** The bytes of a bulk string; null for any other reply. */
     public static byte @Nullable [] bytes(Reply reply) {
         return reply instanceof Reply.Bulk bulk ? bulk.bytes() : null;
     }
 
-    /** A text; null for nothing. */
+    /** The text of a status or a bulk string; null for any other reply. */
     public static @Nullable String text(Reply reply) {
         byte[] bytes = bytes(reply);
         return reply instanceof Reply.Status status
@@ -119,17 +122,27 @@ public final class Replies {
                 : bytes == null ? null : new String(bytes, StandardCharsets.UTF_8);
     }
 
+    /** A reply to {@code INFO}. It has no fields if the server refused. */
+    public static InfoText info(Reply reply) {
+        return new InfoText(Objects.requireNonNullElse(text(reply), ""));
+    }
+
+    /** The integer, or {@code otherwise} for any other reply. */
+    public static long number(Reply reply, long otherwise) {
+        return reply instanceof Reply.Count count ? count.value() : otherwise;
+    }
+
     public static List<Reply> elements(Reply reply) {
         return reply instanceof Reply.Many many ? many.elements() : List.of();
     }
 
-    /** Where a primary stands, by its {@code INFO replication}; null if that does not say that it is one. */
+    /** The position in a reply to {@code INFO replication}; null unless the server is a primary. */
     public static @Nullable Position ofPrimary(Reply info) {
         ReplicationInfo told = replication(info);
         return told != null && told.role() == Role.PRIMARY ? told.position() : null;
     }
 
-    /** What a server answered to {@code INFO replication}; null if that is not what it says. */
+    /** The parsed reply to {@code INFO replication}; null if it cannot be parsed. */
     public static @Nullable ReplicationInfo replication(Reply info) {
         try {
             return ReplicationInfo.parse(String.valueOf(text(info)));

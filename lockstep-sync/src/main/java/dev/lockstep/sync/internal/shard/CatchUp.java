@@ -1,17 +1,17 @@
 package dev.lockstep.sync.internal.shard;
 
-import dev.lockstep.sync.internal.apply.Doubts;
-import dev.lockstep.sync.internal.apply.LateKeys;
+import dev.lockstep.sync.internal.apply.KeysInDoubt;
 import dev.lockstep.sync.internal.apply.Planner;
+import dev.lockstep.sync.internal.apply.PossiblyExpiredKeys;
 import dev.lockstep.sync.internal.apply.StreamCopy;
 import dev.lockstep.sync.internal.command.Unit;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.GraceRemoval;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
-import dev.lockstep.sync.internal.outlet.TrueTimes;
 import dev.lockstep.sync.internal.spool.Generation;
-import dev.lockstep.sync.internal.trouble.Obstacle;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Position;
 import java.util.Collection;
 import java.util.List;
@@ -21,59 +21,59 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Decides whether the copy of one source shard is in step, and does what is due before it is again. Confined to one thread.
+ * Decides whether the copy of one source shard is in step, and does the work that brings it back in step. Confined to one thread.
  *
  * <pre>
- * CATCH_UP → BEHIND   all that had arrived has been applied, and true times of expiry are put in place
+ * CATCH_UP → BEHIND   all that had arrived has been applied, and the true expiry times are being restored
  * BEHIND   → LIVE     that is done, and no key is in doubt
  * LIVE     → BEHIND   it is behind, or may be, and there is something to be applied
  * </pre>
  */
 final class CatchUp implements StreamCopy.Ahead {
-    /* A start cannot know how long nothing has been applied, nor what has expired meanwhile; so it is behind until it has seen
-     * that nothing is missing. What has arrived does not tell, since more may be on its way: the source's primary is asked
-     * where it stands, and that place has to be reached. */
+    /* After a start it is unknown how long nothing was applied, and which keys expired meanwhile. So the copy counts as behind
+     * until it has seen that nothing is missing. The received bytes do not prove that, since more may be in transit. So the
+     * source's primary is asked for its offset, and the copy must reach it. */
 
     private static final Logger LOG = LoggerFactory.getLogger(CatchUp.class);
     private static final long AGAIN = TimeUnit.MILLISECONDS.toNanos(500);
 
-    /** What is done page by page, since what is renewed meanwhile must not wait for the end of it. */
+    /** Work that is done page by page, so that renewals in the stream need not wait for its end. */
     private interface Pages {
         /** False if that was the last one. */
-        boolean page() throws Setback, InterruptedException;
+        boolean page() throws RetryLaterException, InterruptedException;
     }
 
-    /** In which phase the target remembers the source shard to be. */
+    /** The phase in the target's record of the source shard. */
     interface Memory {
         ShardRecord.Phase phase();
 
-        /** Once what was written before is on the replicas; it is too, then. */
-        void become(ShardRecord.Phase phase) throws Setback, InterruptedException;
+        /** Records a phase once the replicas have all earlier writes, and waits until they have the record too. */
+        void become(ShardRecord.Phase phase) throws RetryLaterException, InterruptedException;
     }
 
     private final Memory memory;
     private final Planner planner;
-    private final Doubts doubts;
-    private final ShardWay way;
+    private final KeysInDoubt doubts;
+    private final CopySession session;
     private final Generation generation;
     private final CopyContext context;
-    /** Where the source stood when it was last asked, by which time it was behind. */
+    /** The source's offset when it was last asked, which was after the copy fell behind. */
     private long goal = Long.MAX_VALUE;
 
     private long askedAt;
-    private @Nullable LateKeys late;
+    private @Nullable PossiblyExpiredKeys late;
     private @Nullable Pages pages;
     private boolean timesTrue;
-    /** Whether keys may have grace of which this does not know. */
+    /** Whether keys that {@code late} does not list may have grace. */
     private boolean othersHaveGrace;
 
-    CatchUp(Memory memory, Planner planner, Doubts doubts, ShardWay way, Generation generation) {
-        this.way = way;
+    CatchUp(Memory memory, Planner planner, KeysInDoubt doubts, CopySession session, Generation generation) {
+        this.session = session;
         this.memory = memory;
         this.planner = planner;
         this.doubts = doubts;
         this.generation = generation;
-        this.context = way.context();
+        this.context = session.context();
         if (memory.phase() == ShardRecord.Phase.CATCH_UP) {
             planner.graceful(true); // as everything has been since the full copy
         } else {
@@ -83,7 +83,7 @@ final class CatchUp implements StreamCopy.Ahead {
 
     private void fallBehind(boolean nothingHasGrace) {
         planner.graceful(true);
-        late = new LateKeys(way.outlets(), doubts, context, nothingHasGrace);
+        late = new PossiblyExpiredKeys(session.primaries(), doubts, context, nothingHasGrace);
         timesTrue = false;
         pages = null;
         goal = Long.MAX_VALUE;
@@ -91,8 +91,8 @@ final class CatchUp implements StreamCopy.Ahead {
     }
 
     @Override
-    public void read(List<Unit> units) throws Setback, InterruptedException {
-        LateKeys looked = late;
+    public void read(List<Unit> units) throws RetryLaterException, InterruptedException {
+        PossiblyExpiredKeys looked = late;
         if (looked == null || units.stream().allMatch(Unit::isEmpty)) {
             return;
         }
@@ -103,12 +103,10 @@ final class CatchUp implements StreamCopy.Ahead {
     }
 
     /**
-     * Goes on.
-     *
      * @param inStep whether what arrives is applied at once
-     * @param behind whether much of it has not
+     * @param behind whether the copy lags, or no stream arrives
      */
-    void turn(StreamCopy copy, boolean inStep, boolean behind) throws Setback, InterruptedException {
+    void turn(StreamCopy copy, boolean inStep, boolean behind) throws RetryLaterException, InterruptedException {
         if (behind && (pages != null || timesTrue || isLive())) {
             copy.drain(); // what was planned with true times
             fallBehind(isLive());
@@ -127,7 +125,7 @@ final class CatchUp implements StreamCopy.Ahead {
         }
     }
 
-    /** Keys have come whose times have grace: true ones are put in place again. */
+    /** Restores the true expiry times once more, because keys with grace have come from another shard. */
     void again() {
         othersHaveGrace = true;
         timesTrue = false;
@@ -141,28 +139,28 @@ final class CatchUp implements StreamCopy.Ahead {
         if (context.now() - askedAt >= AGAIN) {
             askedAt = context.now();
             try {
-                Position stand = way.reader().position();
+                Position stand = session.reader().position();
                 // Offsets of another history say nothing of this one, which the source has left.
                 goal = stand.history().equals(generation.history()) ? stand.offset() : Long.MAX_VALUE;
-            } catch (Setback | Obstacle e) {
+            } catch (RetryLaterException | OperatorNeededException e) {
                 LOG.info("Where the source stands cannot be asked: {}; once more soon", e.getMessage());
             }
         }
         return copy.taken() >= goal;
     }
 
-    private Pages pages() throws Setback, InterruptedException {
+    private Pages pages() throws RetryLaterException, InterruptedException {
         Collection<DatabaseKey> graced = late == null || othersHaveGrace ? null : late.graced();
         if (graced == null) {
             if (memory.phase() != ShardRecord.Phase.BEHIND) {
                 memory.become(ShardRecord.Phase.BEHIND);
             }
-            return way.sweep().trueTimes()::page;
+            return session.sweep().trueTimes()::page;
         }
-        return new TrueTimes(way.outlets(), context.patience(), graced)::page;
+        return new GraceRemoval(session.primaries(), graced)::page;
     }
 
-    /** Whether there is nothing to be done but to wait for what arrives. */
+    /** Whether the only work is to wait for the stream. */
     boolean isPatient() {
         return pages == null;
     }
@@ -171,13 +169,13 @@ final class CatchUp implements StreamCopy.Ahead {
         return late == null && memory.phase() == ShardRecord.Phase.LIVE;
     }
 
-    /** Whether single keys may be copied again: as they are at the source, with their true times. */
-    boolean mayMend() {
+    /** Whether single keys may be repaired, which writes their true expiry times. */
+    boolean mayRepair() {
         return timesTrue || isLive();
     }
 
-    /** No key is in doubt just now. */
-    void mended() throws Setback, InterruptedException {
+    /** Called when no key is in doubt. */
+    void repaired() throws RetryLaterException, InterruptedException {
         if (timesTrue && !isLive()) {
             if (memory.phase() != ShardRecord.Phase.LIVE) {
                 memory.become(ShardRecord.Phase.LIVE);

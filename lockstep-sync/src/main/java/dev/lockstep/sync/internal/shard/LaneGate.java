@@ -3,45 +3,45 @@ package dev.lockstep.sync.internal.shard;
 import dev.lockstep.sync.internal.apply.Planner;
 import dev.lockstep.sync.internal.apply.StreamCopy;
 import dev.lockstep.sync.internal.custody.Custody;
-import dev.lockstep.sync.internal.custody.Gate;
+import dev.lockstep.sync.internal.custody.SlotGate;
 import dev.lockstep.sync.internal.custody.SlotTakeover;
 import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.sync.internal.spool.Generation;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.BitSet;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** The gate of one lane, and what the lane does while units wait there. Confined to one thread. */
+/** Connects one lane to the {@link Custody} of slots, and does the lane's work while units wait at its gate. Confined to one thread. */
 final class LaneGate implements SlotTakeover.Keeping {
 
-    /** Whether the lane may go on. */
+    /** Throws if the lane must stop. */
     @FunctionalInterface
     interface Check {
         /** @param generation from which it copies; null if it has not begun */
-        void check(@Nullable Generation generation) throws Setback;
+        void check(@Nullable Generation generation) throws RetryLaterException;
     }
 
     private final int lane;
     private final Custody custody;
     private final SlotTakeover takeover;
-    private final Gate gate;
+    private final SlotGate gate;
     private final Check check;
     private @Nullable Generation generation;
     private @Nullable StreamCopy copy;
     private @Nullable Planner planner;
     private @Nullable CatchUp pace;
-    private @Nullable ShardMemory memory;
+    private @Nullable ShardRecordWriter memory;
 
     LaneGate(int lane, Custody custody, SourceNodes nodes, LongSupplier clock, Check check) {
         this.lane = lane;
         this.custody = custody;
         this.check = check;
         this.takeover = new SlotTakeover(lane, custody, nodes, clock, this);
-        this.gate = new Gate(lane, custody, nodes, clock, takeover);
+        this.gate = new SlotGate(lane, custody, nodes, clock, takeover);
     }
 
-    Gate gate() {
+    SlotGate gate() {
         return gate;
     }
 
@@ -54,7 +54,7 @@ final class LaneGate implements SlotTakeover.Keeping {
         return custody.holder(slot) == lane;
     }
 
-    void remembers(ShardMemory by) {
+    void remembers(ShardRecordWriter by) {
         memory = by;
     }
 
@@ -69,12 +69,12 @@ final class LaneGate implements SlotTakeover.Keeping {
     }
 
     @Override
-    public void check() throws Setback {
+    public void check() throws RetryLaterException {
         check.check(generation);
         publish();
     }
 
-    /** Tells other lanes how far this one has come. */
+    /** Publishes this lane's progress to the other lanes. */
     void publish() {
         if (copy != null) {
             custody.applied(lane, copy.frontier(), memory == null || !memory.isLive());
@@ -92,7 +92,7 @@ final class LaneGate implements SlotTakeover.Keeping {
     }
 
     @Override
-    public void gained(BitSet slots, boolean late) throws Setback, InterruptedException {
+    public void gained(BitSet slots, boolean late) throws RetryLaterException, InterruptedException {
         if (memory != null) {
             memory.gained(slots, late);
             if (late && pace != null) {

@@ -1,26 +1,20 @@
 package dev.lockstep.sync.internal.shard;
 
-import dev.lockstep.sync.internal.apply.DoubtStore;
-import dev.lockstep.sync.internal.apply.Doubts;
+import dev.lockstep.sync.internal.apply.KeysInDoubt;
 import dev.lockstep.sync.internal.custody.Custody;
 import dev.lockstep.sync.internal.custody.SlotTakeover;
-import dev.lockstep.sync.internal.key.Slots;
+import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.outlet.CopyContext;
-import dev.lockstep.sync.internal.outlet.Evictions;
-import dev.lockstep.sync.internal.outlet.Notes;
-import dev.lockstep.sync.internal.outlet.Outlets;
-import dev.lockstep.sync.internal.outlet.Replicated;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.sync.internal.source.SourceReader;
 import dev.lockstep.sync.internal.spool.Generation;
-import dev.lockstep.sync.internal.spool.StreamStart;
-import dev.lockstep.sync.internal.trouble.Divergence;
-import dev.lockstep.sync.internal.trouble.Obstacle;
-import dev.lockstep.sync.internal.trouble.Setback;
-import dev.lockstep.sync.internal.trouble.SourceMoved;
-import dev.lockstep.topology.SlotRange;
+import dev.lockstep.sync.internal.trouble.DivergenceException;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.trouble.SlotsMovedException;
 import java.io.IOException;
 import java.util.BitSet;
 import java.util.Map;
@@ -34,16 +28,16 @@ import org.slf4j.LoggerFactory;
  * The copy of one source shard: a full copy if need be, then its stream, until it is stopped. Runs on a thread of its own.
  *
  * <pre>
- * COPY      → CATCH_UP   the snapshot has been carried over, and what the target has beyond it is gone
+ * COPY      → CATCH_UP   the snapshot has been copied, and the keys that it lacks are removed
  * CATCH_UP  → LIVE       see {@link CatchUp}, also for BEHIND
  * any       → DIVERGED   a key that is known to differ cannot be copied by itself
- * any       → COPY       the source, or the spool, cannot go on from where the target stands; the target has diverged
+ * any       → COPY       the source, or the spool, cannot continue from the target's offset; the target has diverged
  * </pre>
  */
 public final class ShardCopy implements Runnable {
-    /* It lives from setback to setback. Each life connects to the target, reads there how far it has come, and goes on from
-     * there; whatever goes wrong ends it. So there is one way to go on, whether a connection was lost, a primary replaced, or
-     * this process killed. */
+    /* The copy runs as a series of sessions. Each connects to the target, reads its progress there, and resumes from
+     * that. Any failure ends the session. So there is one way to resume, whether a connection was lost, a primary
+     * replaced, or this process killed. */
 
     private static final Logger LOG = LoggerFactory.getLogger(ShardCopy.class);
     private static final int MOST_DIVERGENCES = 3;
@@ -53,19 +47,19 @@ public final class ShardCopy implements Runnable {
     /**
      * What is known of the slots, if the source is a Redis Cluster.
      *
-     * @param nodes its primaries, for one life of a copy
+     * @param nodes opens connections to the source's primaries, for one session
      */
     public record Sharding(Custody custody, Supplier<SourceNodes> nodes) {}
 
     private final int lane;
-    private final Inlet source;
+    private final ShardArrival source;
     private final CopyContext context;
     private final CopyProgress progress;
     private final SourceReader reader;
-    private final Doubts doubts;
+    private final KeysInDoubt doubts;
     private final @Nullable Sharding sharding;
     private volatile boolean stopped;
-    /** The thread of this while it does what may be cut short anywhere; guarded by this. */
+    /** The copy's thread while it may be interrupted at any point; guarded by this. */
     private @Nullable Thread copying;
 
     /** Why the target is known to differ, until that has been written there. */
@@ -92,12 +86,12 @@ public final class ShardCopy implements Runnable {
 
     /**
      * @param lane the number of the source shard
-     * @param reader of single keys; closed by this
+     * @param reader of single keys; this object closes it
      * @param sharding null if the source has no slots
      */
     public ShardCopy(
             int lane,
-            Inlet source,
+            ShardArrival source,
             CopyContext context,
             CopyProgress progress,
             SourceReader reader,
@@ -105,13 +99,13 @@ public final class ShardCopy implements Runnable {
         this.lane = lane;
         this.source = source;
         this.context = context;
-        this.doubts = new Doubts(context.selection());
+        this.doubts = new KeysInDoubt(context.selection());
         this.progress = progress;
         this.reader = reader;
         this.sharding = sharding;
     }
 
-    /** Ends it: a full copy at once, since it can be gone on with from any place, and the stream after what is under way. */
+    /** Stops a full copy at once, since it can resume anywhere. Stops the stream after the transactions in flight. */
     public synchronized void stop() {
         stopped = true;
         if (copying != null) {
@@ -138,9 +132,9 @@ public final class ShardCopy implements Runnable {
                 long before = progress.applied();
                 try {
                     runOnce();
-                } catch (Setback e) {
+                } catch (RetryLaterException e) {
                     LOG.info("Source shard {}: {}; going on soon", lane, e.getMessage());
-                    if (!stopped) { // that it was to end may be all there was
+                    if (!stopped) { // the stop itself may have caused the failure
                         progress.setback(String.valueOf(e.getMessage()));
                     }
                 }
@@ -150,66 +144,60 @@ public final class ShardCopy implements Runnable {
             progress.ended(null);
         } catch (InterruptedException e) {
             progress.ended(null);
-        } catch (SourceMoved e) {
+        } catch (SlotsMovedException e) {
             moved(e);
         } catch (IOException e) {
-            progress.ended(new Obstacle(
+            progress.ended(new OperatorNeededException(
                     "The spool of source shard " + lane + " cannot be used: " + e.getMessage()
                             + ". Repair it, or remove its folder, and start again; the source is asked for"
                             + " what is missing",
                     e));
         } catch (RuntimeException e) {
             progress.ended(e);
-        } catch (Error e) { // the memory may be used up; who waits has to know
-            progress.ended(new Obstacle("Source shard " + lane + " cannot be copied any further: " + e, e));
+        } catch (Error e) { // such as OutOfMemoryError: a waiting caller must learn of it
+            progress.ended(
+                    new OperatorNeededException("Source shard " + lane + " cannot be copied any further: " + e, e));
             throw e;
         }
     }
 
-    /** Whoever has begun the lanes ends them, and begins anew. */
-    private void moved(SourceMoved why) {
+    /** Records the lost order in the custody. The thread that watches the source then restarts all lanes. */
+    private void moved(SlotsMovedException why) {
         String text = String.valueOf(why.getMessage());
         if (sharding == null) {
-            progress.ended(new Obstacle(text, why));
+            progress.ended(new OperatorNeededException(text, why));
             return;
         }
         progress.setback(text);
         sharding.custody().lost(text);
     }
 
-    /** From one connection to the target to the first setback. */
-    private void runOnce() throws Setback, InterruptedException, IOException {
-        try (Outlets outlets = context.connect();
+    /** Runs one session, from connecting to the target to the first failure. */
+    private void runOnce() throws RetryLaterException, InterruptedException, IOException {
+        try (TargetNodes primaries = context.connect();
                 SourceNodes nodes = sharding == null ? null : sharding.nodes().get()) {
-            TargetStore store = new TargetStore(outlets, context.patience());
-            ShardWay way = new ShardWay(
-                    lane,
-                    source,
-                    reader,
-                    context,
-                    outlets,
-                    store,
-                    Replicated.by(outlets, context),
-                    new Evictions(outlets, new Notes(store, lane), context.patience()),
-                    this::bits,
-                    progress);
+            CopySession session = CopySession.open(lane, source, reader, context, primaries, this::bits, progress);
+            TargetStore store = session.store();
             ShardRecord record = store.record(lane);
             if (record != null && diverged.get() != null) {
                 giveUp(store, record);
                 record = store.record(lane);
             }
             try {
-                goOn(way, record, nodes == null || sharding == null ? null : gate(way, sharding.custody(), nodes));
-            } catch (Divergence e) {
+                goOn(
+                        session,
+                        record,
+                        nodes == null || sharding == null ? null : gate(session, sharding.custody(), nodes));
+            } catch (DivergenceException e) {
                 diverged.compareAndSet(null, e.getMessage());
                 progress.phase(ShardRecord.Phase.DIVERGED);
                 ShardRecord now = store.record(lane);
                 if (now != null) {
                     giveUp(store, now);
                 } else {
-                    diverged.set(null); // nothing is remembered that could be believed
+                    diverged.set(null); // the target has no record to invalidate
                 }
-                throw new Setback("the copy differs: " + e.getMessage());
+                throw new RetryLaterException("the copy differs: " + e.getMessage());
             }
         } finally {
             endsOrderly();
@@ -219,39 +207,39 @@ public final class ShardCopy implements Runnable {
         }
     }
 
-    private LaneGate gate(ShardWay way, Custody custody, SourceNodes nodes) {
+    private LaneGate gate(CopySession session, Custody custody, SourceNodes nodes) {
         return new LaneGate(lane, custody, nodes, context::now, generation -> {
             if (stopped) {
-                throw new Setback("it is being stopped");
+                throw new RetryLaterException("it is being stopped");
             }
-            way.check(generation);
+            session.check(generation);
         });
     }
 
-    /** What is there is not believed any more. */
-    private void giveUp(TargetStore store, ShardRecord record) throws Setback, InterruptedException {
+    /** Marks the record as diverged, which forces a new full copy. */
+    private void giveUp(TargetStore store, ShardRecord record) throws RetryLaterException, InterruptedException {
         String why = String.valueOf(diverged.get());
         store.write(record.in(ShardRecord.Phase.DIVERGED));
         diverged.set(null);
         if (++divergences > MOST_DIVERGENCES) {
-            throw new Obstacle("Source shard " + lane + " was copied from scratch " + MOST_DIVERGENCES
+            throw new OperatorNeededException("Source shard " + lane + " was copied from scratch " + MOST_DIVERGENCES
                     + " times, and differs again: " + why + ". Does somebody else write to the target?");
         }
         LOG.warn("Source shard {} is copied anew: {}", lane, why);
     }
 
     /** @param atGate null if the source has no slots */
-    private void goOn(ShardWay way, @Nullable ShardRecord latest, @Nullable LaneGate atGate)
-            throws Setback, InterruptedException, IOException {
-        TargetStore store = way.store();
+    private void goOn(CopySession session, @Nullable ShardRecord latest, @Nullable LaneGate atGate)
+            throws RetryLaterException, InterruptedException, IOException {
+        TargetStore store = session.store();
         ShardRecord remembered = latest;
         if (latest == null || latest.phase() == ShardRecord.Phase.DIVERGED) {
-            way.evictions().awaitEnd(); // before the source makes a snapshot
+            session.evictions().awaitEnd(); // before the source makes a snapshot
         } else {
-            way.evictions().check();
+            session.evictions().check();
             remembered = store.watch(latest).check();
         }
-        ShardMemory memory = new ShardMemory(way, remembered);
+        ShardRecordWriter memory = new ShardRecordWriter(session, remembered);
         if (atGate != null) {
             atGate.remembers(memory);
         }
@@ -261,26 +249,16 @@ public final class ShardCopy implements Runnable {
         }
         mayBeCutShort();
         Map<Integer, Long> applied = remembered == null ? Map.of() : store.checkpoints(remembered);
-        Inlet.Resumed resumed = source.resume(
+        ShardArrival.Resumed resumed = source.resume(
                 remembered,
                 applied.values().stream().mapToLong(Long::longValue).max().orElse(-1));
         Generation generation = resumed.generation();
-        FullCopy full = new FullCopy(way, generation);
-        if (resumed.how().beginsAnew()) {
+        FullCopy full = new FullCopy(session, generation);
+        if (resumed.how().startsOver()) {
             if (owning != null) {
                 owning.checkRest();
             }
-            if (!new LossGuard(way).check(remembered, generation)) {
-                full.checkSourceHasKeys();
-            }
-            way.evictions().begin();
-            ShardRecord begun = begin(generation);
-            store.watch(begun).write();
-            memory.write(begun);
-            doubts.forgetAll();
-            DoubtStore former = way.doubtStore();
-            former.forget(former.read());
-            way.replicated().await(context::now);
+            full.begin(remembered, memory, doubts);
         }
         source.use(generation);
         if (atGate != null) {
@@ -295,30 +273,15 @@ public final class ShardCopy implements Runnable {
                                 : owning != null ? bits() : atGate.takeover().join());
             }
             endsOrderly();
-            new StreamFollower(way, memory, generation, atGate, following).run(doubts);
+            new StreamFollower(session, memory, generation, atGate, following).run(doubts);
         } catch (IOException e) {
-            source.check(generation); // it may have been given up because the source was lost
+            source.check(generation); // a lost source may have caused the generation to be discarded
             throw e;
         }
     }
 
-    private ShardRecord begin(Generation generation) {
-        StreamStart origin = generation.origin();
-        return new ShardRecord(
-                lane,
-                context.newCopyId(),
-                ShardRecord.Phase.COPY,
-                origin.history(),
-                origin.offset(),
-                0,
-                0,
-                0,
-                generation.id(),
-                SlotRange.of(bits()));
-    }
-
     /** The slots that are the lane's now; all if the source has none. */
     private BitSet bits() {
-        return sharding == null ? Slots.all() : sharding.custody().slots(lane);
+        return sharding == null ? SlotSets.all() : sharding.custody().slots(lane);
     }
 }

@@ -23,8 +23,8 @@ final class PsyncRefusal {
                         + " such as no memory for the fork, or client-output-buffer-limit replica";
     }
 
-    /** The server's own words, and what they ask for. */
-    static String explain(NodeAddress node, String answer) {
+    /** The server's error with its remedy. Without a connection, {@code answer} is why connecting failed. */
+    static String explain(NodeAddress node, String answer, boolean connected) {
         String kind = answer.split(" ", 2)[0].toUpperCase(Locale.ROOT);
         String meaning = switch (kind) {
             case "NOAUTH", "WRONGPASS" -> "it does not accept the user and password; correct those of the URI";
@@ -38,7 +38,7 @@ final class PsyncRefusal {
                         : "";
         };
         return meaning.isEmpty()
-                ? answer.startsWith("no ") ? answer : node + " refuses: " + answer
+                ? connected ? node + " refuses: " + answer : answer
                 : node + ": " + meaning + ". It says: " + answer;
     }
 }

@@ -1,11 +1,11 @@
 package dev.lockstep.sync.internal.source;
 
-import dev.lockstep.sync.internal.command.Words;
-import dev.lockstep.sync.internal.server.Probe;
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.trouble.Obstacle;
-import dev.lockstep.sync.internal.trouble.Setback;
+import dev.lockstep.sync.internal.server.ServerProbe;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
@@ -22,39 +22,34 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The time in which no primary of a source takes writes: prolonged by a thread of its own, until it is closed or {@link #hold
- * held}. One thread owns it.
+ * Pauses writes at all primaries of a source. A thread of its own renews the pause until it is closed or {@link #hold held}. One
+ * thread owns it.
  */
 public final class SourcePause implements AutoCloseable {
-    /* CLIENT PAUSE WRITE: who writes waits, and what was acknowledged before lies at or below the offset that is read after
-     * it. The pause is short, and prolonged all the while, so that it ends by itself soon after this process does. It counts
-     * only if it has no gap: each prolongation has to be answered before the one before it has run out, by the same primary
-     * in the same history. A primary that was replaced meanwhile takes no writes, but its successor does: so whatever
-     * changes there ends it.
+    /* CLIENT PAUSE WRITE blocks writing clients, so every acknowledged write is at or below the offset that is read afterwards. The
+     * pause is short and is renewed continually, so it ends soon after this process does. It counts only if it has no gap: the same
+     * primary, in the same history, must confirm each renewal before the previous one runs out. The successor of a replaced primary
+     * accepts writes, so any change of primary breaks the pause.
      *
-     * All are asked at the same time, and prolonging begins before anything else is asked: so neither their number nor a slow
-     * network uses up the time of the first of them. */
+     * All primaries are asked at once, and the renewals begin before any other question. So neither their number nor a slow network
+     * uses up the first primary's pause. */
 
     private static final Logger LOG = LoggerFactory.getLogger(SourcePause.class);
     private static final long PAUSE_MILLIS = 10_000;
     private static final long RENEW_MILLIS = 2_000;
     private static final Duration PATIENCE = Duration.ofSeconds(3);
-    private static final Words UNPAUSE = Words.of("CLIENT", "UNPAUSE");
-    private static final Words STAND = Words.of("INFO", "replication");
+    private static final CommandWords UNPAUSE = CommandWords.of("CLIENT", "UNPAUSE");
+    private static final CommandWords STAND = CommandWords.of("INFO", "replication");
 
-    /**
-     * Where a primary stood when it took no more writes.
-     *
-     * @param shard its name
-     */
-    public record Stand(String shard, NodeAddress node, String history, long offset) {}
+    /** The position of the named shard's primary while its writes are paused. */
+    public record PausedAt(String shard, NodeAddress node, String history, long offset) {}
 
     private static final class Paused {
         final Shard shard;
-        final Probe probe;
+        final ServerProbe probe;
         long since;
 
-        Paused(Shard shard, Probe probe) {
+        Paused(Shard shard, ServerProbe probe) {
             this.shard = shard;
             this.probe = probe;
         }
@@ -65,7 +60,7 @@ public final class SourcePause implements AutoCloseable {
     private final EventLoopGroup loops;
     private final LongSupplier clock;
     private final List<Paused> nodes = new ArrayList<>();
-    private final List<Stand> stands = new ArrayList<>();
+    private final List<PausedAt> stands = new ArrayList<>();
     private final Thread thread = new Thread(this::renew, "lockstep-pause");
     private long begun;
     private volatile long longest = PAUSE_MILLIS;
@@ -82,19 +77,19 @@ public final class SourcePause implements AutoCloseable {
     }
 
     /**
-     * Begins it at all primaries.
+     * Pauses all primaries.
      *
-     * @throws Obstacle if one of them still takes writes; what was begun ends with {@link #close}
+     * @throws OperatorNeededException if one of them still accepts writes; {@link #close} unpauses the others
      */
-    public List<Stand> begin() throws InterruptedException {
+    public List<PausedAt> begin() throws InterruptedException {
         try {
-            SentinelPatience.check(deployment, loops);
+            SentinelTimeoutCheck.check(deployment, loops);
             for (Shard shard : owners()) {
                 if (shard.primary() == null) {
-                    throw new Setback("shard " + shard.name() + " has no primary");
+                    throw new RetryLaterException("shard " + shard.name() + " has no primary");
                 }
-                Probe probe =
-                        Probe.open(deployment, PATIENCE, loops, shard.primary().address());
+                ServerProbe probe = ServerProbe.open(
+                        deployment, PATIENCE, loops, shard.primary().address());
                 nodes.add(new Paused(shard, probe));
             }
             synchronized (this) {
@@ -103,8 +98,8 @@ public final class SourcePause implements AutoCloseable {
                 thread.start();
                 stands.addAll(stands());
             }
-        } catch (Setback e) {
-            throw new Obstacle(
+        } catch (RetryLaterException e) {
+            throw new OperatorNeededException(
                     "The writes of the source could not be paused: " + e.getMessage()
                             + ". It takes them again; try again",
                     e);
@@ -118,44 +113,43 @@ public final class SourcePause implements AutoCloseable {
                 .toList();
     }
 
-    /** Pauses them, or prolongs that: a shorter time does not end a longer one. */
-    private void pauseAll(long millis) throws Setback, InterruptedException {
+    /** Pauses the primaries, or renews the pause. A shorter time does not end a longer one. */
+    private void pauseAll(long millis) throws RetryLaterException, InterruptedException {
         longest = Math.max(longest, millis);
         long now = clock.getAsLong();
-        Words command = Words.of("CLIENT", "PAUSE", Long.toString(millis), "WRITE");
+        CommandWords command = CommandWords.of("CLIENT", "PAUSE", Long.toString(millis), "WRITE");
         List<CompletableFuture<Reply>> asked = sendAll(command);
         for (int i = 0; i < nodes.size(); i++) {
             Paused paused = nodes.get(i);
             Reply reply = paused.probe.replies().awaitOrError(asked.get(i), command);
             if (!(reply instanceof Reply.Status)) {
                 String why = reply instanceof Reply.Failure failure ? failure.text() : String.valueOf(reply);
-                throw new Obstacle(
+                throw new OperatorNeededException(
                         paused.probe.node() + " of the source answered CLIENT PAUSE with: " + why
                                 + ". Grant its user +client|pause and +client|unpause; a server before 6.2 cannot pause writes only");
             }
             if (paused.since != 0 && clock.getAsLong() - paused.since >= PAUSE_MILLIS * 1_000_000) {
-                throw new Setback(paused.probe.node() + " did not get the renewal of its pause in time");
+                throw new RetryLaterException(paused.probe.node() + " did not get the renewal of its pause in time");
             }
             paused.since = now;
         }
     }
 
-    /** Where they are now. */
-    private List<Stand> stands() throws Setback, InterruptedException {
+    private List<PausedAt> stands() throws RetryLaterException, InterruptedException {
         List<CompletableFuture<Reply>> asked = sendAll(STAND);
-        List<Stand> told = new ArrayList<>();
+        List<PausedAt> told = new ArrayList<>();
         for (int i = 0; i < nodes.size(); i++) {
             Paused paused = nodes.get(i);
             Position position = Replies.ofPrimary(paused.probe.replies().awaitOrError(asked.get(i), STAND));
             if (position == null) {
-                throw new Setback(paused.probe.node() + " is no longer a primary");
+                throw new RetryLaterException(paused.probe.node() + " is no longer a primary");
             }
-            told.add(new Stand(paused.shard.name(), paused.probe.node(), position.history(), position.offset()));
+            told.add(new PausedAt(paused.shard.name(), paused.probe.node(), position.history(), position.offset()));
         }
         return told;
     }
 
-    private List<CompletableFuture<Reply>> sendAll(Words command) {
+    private List<CompletableFuture<Reply>> sendAll(CommandWords command) {
         return nodes.stream()
                 .map(paused -> paused.probe.replies().send(command))
                 .toList();
@@ -167,24 +161,24 @@ public final class SourcePause implements AutoCloseable {
                 Thread.sleep(RENEW_MILLIS);
                 goOn(PAUSE_MILLIS);
             }
-        } catch (Setback | RuntimeException e) {
+        } catch (RetryLaterException | RuntimeException e) {
             broken = String.valueOf(e.getMessage());
         } catch (InterruptedException e) {
-            // it is over
+            // the pause is closed or held
         }
     }
 
-    private synchronized List<Stand> goOn(long millis) throws Setback, InterruptedException {
+    private synchronized List<PausedAt> goOn(long millis) throws RetryLaterException, InterruptedException {
         pauseAll(millis);
-        List<Stand> told = stands();
+        List<PausedAt> told = stands();
         for (int i = 0; i < nodes.size(); i++) {
             if (!told.get(i).history().equals(stands.get(i).history())) {
-                throw new Setback(told.get(i).node() + " has begun another history");
+                throw new RetryLaterException(told.get(i).node() + " has begun another history");
             }
         }
         List<Shard> owners = owners();
         if (owners.size() != nodes.size()) {
-            throw new Setback("the source has other shards now");
+            throw new RetryLaterException("the source has other shards now");
         }
         for (Paused paused : nodes) {
             boolean same = owners.stream()
@@ -192,13 +186,13 @@ public final class SourcePause implements AutoCloseable {
                             && shard.primary() != null
                             && shard.primary().address().equals(paused.probe.node()));
             if (!same) {
-                throw new Setback(paused.probe.node() + " is not the primary of its slots any more");
+                throw new RetryLaterException(paused.probe.node() + " is not the primary of its slots any more");
             }
         }
         return told;
     }
 
-    /** @throws Obstacle if somebody may have written to the source since it began */
+    /** @throws OperatorNeededException if the source may have accepted a write since the pause began */
     public void check() {
         String why = broken;
         if (why != null) {
@@ -206,34 +200,34 @@ public final class SourcePause implements AutoCloseable {
         }
     }
 
-    private static Obstacle calledOff(String why) {
-        return new Obstacle("The source may have taken writes again: " + why
+    private static OperatorNeededException calledOff(String why) {
+        return new OperatorNeededException("The source may have taken writes again: " + why
                 + ". The cut-over is called off, and the copy is unchanged; start it again");
     }
 
     /**
      * As {@link #check}, but asks every primary now.
      *
-     * @return where they are, which is further than before at least by what they tell their replicas of themselves
+     * @return their positions, which advance even in a pause, by the pings to their replicas
      */
-    public List<Stand> checkNow() throws InterruptedException {
+    public List<PausedAt> checkNow() throws InterruptedException {
         return renewed(PAUSE_MILLIS);
     }
 
-    private List<Stand> renewed(long millis) throws InterruptedException {
+    private List<PausedAt> renewed(long millis) throws InterruptedException {
         check();
         try {
             return goOn(millis);
-        } catch (Setback e) {
+        } catch (RetryLaterException e) {
             broken = e.getMessage();
             throw calledOff(String.valueOf(e.getMessage()));
         }
     }
 
     /**
-     * Looks once more, and leaves the pause to end by itself after such a time, or when what has been asked for is over.
+     * Checks once more, stops the renewals, and lets the pause run out after this time, or after the last renewal if that is later.
      *
-     * @return for how long it is left
+     * @return how long the pause will last
      */
     public Duration hold(Duration time) throws InterruptedException {
         long millis = Math.max(PAUSE_MILLIS, time.toMillis()); // a server does not shorten a pause
@@ -243,7 +237,6 @@ public final class SourcePause implements AutoCloseable {
         return Duration.ofMillis(millis);
     }
 
-    /** For how long it has been. */
     public Duration elapsed() {
         return Duration.ofNanos(clock.getAsLong() - begun);
     }
@@ -253,10 +246,10 @@ public final class SourcePause implements AutoCloseable {
         thread.join();
     }
 
-    /** Has writes taken again, unless it is {@link #hold held}. */
+    /** Ends the pause, unless it is {@link #hold held}. */
     @Override
     public void close() {
-        boolean interrupted = Thread.interrupted(); // or else nobody could be asked any more
+        boolean interrupted = Thread.interrupted(); // an interrupt would prevent the unpause
         try {
             stopRenewing();
         } catch (InterruptedException e) {
@@ -271,17 +264,17 @@ public final class SourcePause implements AutoCloseable {
         }
     }
 
-    /** Whether it was interrupted meanwhile. */
+    /** Returns whether the thread was interrupted meanwhile. */
     private boolean unpause() {
         boolean interrupted = false;
         List<CompletableFuture<Reply>> asked = sendAll(UNPAUSE);
         for (int i = 0; i < nodes.size(); i++) {
-            Probe probe = nodes.get(i).probe;
+            ServerProbe probe = nodes.get(i).probe;
             try {
                 try {
                     probe.replies().awaitOrError(asked.get(i), UNPAUSE);
-                } catch (Setback e) {
-                    unpauseAnew(probe.node());
+                } catch (RetryLaterException e) {
+                    unpauseByNewLink(probe.node());
                 }
             } catch (InterruptedException e) {
                 interrupted = true;
@@ -290,10 +283,10 @@ public final class SourcePause implements AutoCloseable {
         return interrupted;
     }
 
-    private void unpauseAnew(NodeAddress node) throws InterruptedException {
-        try (Probe probe = Probe.open(deployment, PATIENCE, loops, node)) {
+    private void unpauseByNewLink(NodeAddress node) throws InterruptedException {
+        try (ServerProbe probe = ServerProbe.open(deployment, PATIENCE, loops, node)) {
             probe.ask(UNPAUSE);
-        } catch (Setback e) {
+        } catch (RetryLaterException e) {
             LOG.info("{} takes writes again by itself, in {} s at the most", node, longest / 1_000);
         }
     }

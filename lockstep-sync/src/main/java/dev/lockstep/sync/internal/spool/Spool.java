@@ -1,10 +1,11 @@
 package dev.lockstep.sync.internal.spool;
 
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
@@ -22,31 +23,27 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/**
- * The folder in which all that arrives from one source shard waits until the target holds it. Of one process at a time.
- * Thread-safe.
- */
+/** The folder that keeps the data of one source shard until the target holds it. One process at a time may use it. Thread-safe. */
 public final class Spool implements AutoCloseable {
-    /* A full copy begins a generation: a folder with the snapshot and the stream that follows it. The generation before it
-     * stays readable until it is discarded, so that whoever is reading can come to an end. Only one whose snapshot never
-     * arrived as a whole is discarded by its successor: there is nothing to be made of it.
+    /* A full copy begins a generation: a folder with the snapshot and the stream that follows it. The previous generation stays
+     * readable until it is discarded, so that its reader can finish. A new generation discards its predecessor only if that one's
+     * snapshot is incomplete, and so useless.
      *
-     * When the spool is opened, the latest generation that is whole becomes the current one, and all others are removed: a
-     * source that answered with a full copy cannot continue what was before.
+     * When the spool is opened, the latest complete generation becomes the current one, and all others are removed. A source that
+     * answered with a full copy cannot continue an earlier generation.
      *
-     * All files together take no more room than was allowed. When it is used up, bytes are refused, not dropped. Whoever
-     * receives them has to stop receiving: the socket must not be left standing, because then the source keeps for us, in
-     * its memory, what we do not take. So the source is left, and asked to continue when there is room. If its backlog does
-     * not reach back so far any more by then, it makes a full copy. */
+     * All files together stay within the limit. A full spool refuses bytes, and never drops them. The receiver must then close its
+     * connection: with an unread socket the source would buffer the stream in its own memory. When there is room again, the source
+     * is asked to continue. If its backlog no longer reaches back that far, it sends a full copy. */
 
     private static final Logger LOG = LoggerFactory.getLogger(Spool.class);
     private static final String FOLDER = "generation-";
     private static final String LOCK = "lock";
-    /** The folders of this process. The lock of a file is no help here: closing any channel to the file gives it up. */
+    /** The folders that this process has open. The file lock cannot guard those: closing any channel to the file releases it. */
     private static final Set<Path> HELD = ConcurrentHashMap.newKeySet();
 
     private final Path folder;
-    private final Files files;
+    private final Shared shared;
     private final ExecutorService housekeeping;
     private final FileChannel lock;
     private final List<String> findings = new ArrayList<>();
@@ -58,7 +55,7 @@ public final class Spool implements AutoCloseable {
     private volatile @Nullable Generation current;
 
     /** What the generations of a spool share. */
-    record Files(SpoolSpace space, int segmentBytes, Executor housekeeping) {}
+    record Shared(SpoolSpace space, int segmentBytes, Executor housekeeping) {}
 
     private Spool(Path folder, SpoolLimits limits, FileChannel lock) {
         this.folder = folder;
@@ -68,17 +65,17 @@ public final class Spool implements AutoCloseable {
             thread.setDaemon(true);
             return thread;
         });
-        this.files = new Files(new SpoolSpace(limits.bytes()), limits.segmentBytes(), this::later);
+        this.shared = new Shared(new SpoolSpace(limits.bytes()), limits.segmentBytes(), this::later);
     }
 
     /**
      * Opens the spool in a folder, which is made if it is missing.
      *
-     * @throws Obstacle if another process has it, with its id, or if the folder cannot be used
+     * @throws OperatorNeededException if another process has the folder, or it cannot be used
      */
     public static Spool open(Path folder, SpoolLimits limits) {
         try {
-            java.nio.file.Files.createDirectories(folder);
+            Files.createDirectories(folder);
             Path real = folder.toRealPath();
             Spool spool = new Spool(real, limits, lock(real));
             try {
@@ -89,13 +86,13 @@ public final class Spool implements AutoCloseable {
                 throw e;
             }
         } catch (IOException e) {
-            throw new Obstacle(
+            throw new OperatorNeededException(
                     "The spool folder " + folder + " cannot be used: " + e + ". Name another one, or repair this one.",
                     e);
         }
     }
 
-    /** What is not done any more once it is closed is done, or given up, when the spool is opened the next time. */
+    /** Drops a task after the spool is closed. The next {@link #open} makes up for it, or gives the generation up. */
     private void later(Runnable task) {
         try {
             housekeeping.execute(task);
@@ -127,14 +124,14 @@ public final class Spool implements AutoCloseable {
         }
     }
 
-    private static Obstacle inUse(Path folder, String pid) {
-        return new Obstacle("The spool " + folder + " is in use by process " + (pid.isEmpty() ? "(unknown)" : pid)
-                + ". End that one first, or name another folder.");
+    private static OperatorNeededException inUse(Path folder, String pid) {
+        return new OperatorNeededException("The spool " + folder + " is in use by process "
+                + (pid.isEmpty() ? "(unknown)" : pid) + ". End that one first, or name another folder.");
     }
 
     private void recover() throws IOException {
         List<Path> folders;
-        try (Stream<Path> all = java.nio.file.Files.list(folder)) {
+        try (Stream<Path> all = Files.list(folder)) {
             folders = all.filter(path -> path.getFileName().toString().matches(FOLDER + "\\d{6}"))
                     .sorted(Comparator.<Path>naturalOrder().reversed())
                     .toList();
@@ -144,15 +141,15 @@ public final class Spool implements AutoCloseable {
                 number = Integer.parseInt(candidate.getFileName().toString().substring(FOLDER.length()));
             }
             if (current == null) {
-                long before = files.space().used();
+                long before = shared.space().used();
                 try {
-                    Generation found = Generation.reopen(candidate, files);
+                    Generation found = Generation.reopen(candidate, shared);
                     current = found;
                     opened.add(found);
                     findings.addAll(found.findings());
                     continue;
                 } catch (IOException e) {
-                    files.space().give(files.space().used() - before);
+                    shared.space().give(shared.space().used() - before);
                     findings.add(candidate.getFileName() + " was given up: " + e.getMessage());
                 }
             }
@@ -162,36 +159,36 @@ public final class Spool implements AutoCloseable {
 
     /** Removes a folder and the files in it. */
     public static void remove(Path folder) throws IOException {
-        try (Stream<Path> all = java.nio.file.Files.walk(folder)) {
+        try (Stream<Path> all = Files.walk(folder)) {
             for (Path path : all.sorted(Comparator.reverseOrder()).toList()) {
-                java.nio.file.Files.deleteIfExists(path);
+                Files.deleteIfExists(path);
             }
         }
     }
 
-    /** What was damaged or unfinished when it was opened, and given up; for people. */
+    /** Describes the damaged or unfinished data that was dropped when the spool was opened. */
     public List<String> findings() {
         return List.copyOf(findings);
     }
 
-    /** What is to be continued; null if nothing is there. */
+    /** The generation to continue; null if there is none. */
     public @Nullable Generation current() {
         return current;
     }
 
     /** How many bytes all files take. */
     public long used() {
-        return files.space().used();
+        return shared.space().used();
     }
 
     /** How many they may take. */
     long limit() {
-        return files.space().limit();
+        return shared.space().limit();
     }
 
-    /** Whether it is worth while to receive again after it was full: an eighth of it is free. */
+    /** Whether a spool that was full should receive again: an eighth of it is free. */
     public boolean hasRoom() {
-        return files.space().hasRoom();
+        return shared.space().hasRoom();
     }
 
     /** Begins a generation with a snapshot of this position. */
@@ -212,7 +209,7 @@ public final class Spool implements AutoCloseable {
         }
         number++;
         Generation next =
-                Generation.begin(folder.resolve(String.format("%s%06d", FOLDER, number)), origin, withSnapshot, files);
+                Generation.begin(folder.resolve(String.format("%s%06d", FOLDER, number)), origin, withSnapshot, shared);
         opened.add(next);
         current = next;
         return next;
@@ -226,7 +223,7 @@ public final class Spool implements AutoCloseable {
         generation.discard(why);
     }
 
-    /** Ends what is under way on the disk, and lets another process have it. Readers are told that it was closed. */
+    /** Finishes the background tasks, and releases the folder. Readers get an exception. */
     @Override
     public void close() {
         housekeeping.shutdown();
@@ -242,7 +239,7 @@ public final class Spool implements AutoCloseable {
             lock.close();
             HELD.remove(folder);
         } catch (IOException e) {
-            throw new Obstacle("The spool " + folder + " could not be closed: " + e, e);
+            throw new OperatorNeededException("The spool " + folder + " could not be closed: " + e, e);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
         }

@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.rdb;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
@@ -15,7 +15,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 
-/** What modules keep in a snapshot beside the keys is read over, and told. */
+/** What modules keep in a snapshot beside the keys is skipped and reported. */
 class ModuleDataTest {
 
     private static RdbSplitter splitter(byte[] snapshot) {
@@ -68,8 +68,8 @@ class ModuleDataTest {
                 .end();
         RdbSplitter splitter = splitter(damaged);
         assertThatThrownBy(splitter::next)
-                .isInstanceOf(Obstacle.class)
-                .hasCauseInstanceOf(RdbDamage.class)
+                .isInstanceOf(OperatorNeededException.class)
+                .hasCauseInstanceOf(RdbDamageException.class)
                 .hasMessageContaining("a module's data cannot have a part of the kind 6")
                 .hasMessageContaining("before the first key");
         assertThat(splitter.facts().leftOut()).isEmpty();

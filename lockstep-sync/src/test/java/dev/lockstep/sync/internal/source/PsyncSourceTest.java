@@ -6,9 +6,10 @@ import dev.lockstep.sync.internal.command.CommandText;
 import dev.lockstep.sync.internal.server.Peer;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.SpoolLimits;
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.InfoText;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.io.IOException;
@@ -91,7 +92,10 @@ class PsyncSourceTest {
     }
 
     private static String greeting(String info) {
-        return Greeting.of(info).stream().map(CommandText::text).toList().toString();
+        return ReplicaHandshake.of(new InfoText(info)).stream()
+                .map(CommandText::text)
+                .toList()
+                .toString();
     }
 
     @Test
@@ -302,7 +306,7 @@ class PsyncSourceTest {
             try {
                 new PsyncDecoder(new CountingIntake(snapshot, ends))
                         .feed(Unpooled.copiedBuffer(damaged, StandardCharsets.ISO_8859_1));
-            } catch (Obstacle e) {
+            } catch (OperatorNeededException e) {
                 errors.add(String.valueOf(e.getMessage()));
             }
             assertThat(ends.get()).isLessThanOrEqualTo(1);

@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import dev.lockstep.sync.internal.trouble.Obstacle;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import io.netty.buffer.Unpooled;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -16,7 +16,7 @@ import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
-/** What a spool holds, what it finds of that when it is opened again, and who may have it. */
+/** What a spool holds, what it finds of that when it is opened again, and which process may use it. */
 class SpoolTest {
 
     private static final String OLD = "a".repeat(40);
@@ -161,6 +161,17 @@ class SpoolTest {
     }
 
     @Test
+    void aDiscardedGenerationWritesNoRecord() throws Exception {
+        Path its = folder.resolve("generation");
+        Spool.Shared noHousekeeping = new Spool.Shared(new SpoolSpace(100_000), 1000, task -> {});
+        Generation generation = Generation.begin(its, new StreamStart(OLD, 100, 0), false, noHousekeeping);
+        generation.discard("of the test");
+
+        assertThatThrownBy(() -> generation.continuedAs(NEW)).isInstanceOf(IOException.class);
+        assertThat(SpoolRecord.read(its).history()).isEqualTo(OLD);
+    }
+
+    @Test
     void theStreamPassesThroughHistories() throws Exception {
         try (Spool spool = Spool.open(folder, LIMITS)) {
             Generation generation = spool.beginStream(new StreamStart(OLD, 100, 3));
@@ -234,7 +245,7 @@ class SpoolTest {
         try (Spool spool = Spool.open(folder, LIMITS)) {
             assertThat(spool.limit()).isEqualTo(100_000);
             assertThatThrownBy(() -> Spool.open(folder, LIMITS))
-                    .isInstanceOf(Obstacle.class)
+                    .isInstanceOf(OperatorNeededException.class)
                     .hasMessageContaining("in use by process " + pid);
             Process other = new ProcessBuilder(List.of(
                             Path.of(System.getProperty("java.home"), "bin", "java")
@@ -256,7 +267,7 @@ class SpoolTest {
     public static void main(String[] arguments) {
         try (Spool spool = Spool.open(Path.of(arguments[0]), LIMITS)) {
             System.out.println("It got " + spool);
-        } catch (Obstacle e) {
+        } catch (OperatorNeededException e) {
             System.out.println(e.getMessage());
             System.exit(3);
         }
@@ -267,7 +278,7 @@ class SpoolTest {
         Path file = folder.resolve("file");
         Files.writeString(file, "x");
         assertThatThrownBy(() -> Spool.open(file, LIMITS))
-                .isInstanceOf(Obstacle.class)
+                .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining(file.toString());
     }
 }

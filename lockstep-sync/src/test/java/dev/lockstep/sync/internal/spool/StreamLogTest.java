@@ -57,6 +57,17 @@ class StreamLogTest {
         return Arrays.copyOfRange(bytes, (int) (from - START), (int) (to - START));
     }
 
+    @Test
+    void anAppendAfterTheDeletionCreatesNoFile() throws Exception {
+        StreamLog log = StreamLog.begin(folder, START, SEGMENT, space);
+        append(log, 0, 10);
+        log.delete();
+
+        assertThatThrownBy(() -> append(log, 10, 10)).isInstanceOf(IOException.class);
+        assertThat(folder).isEmptyDirectory();
+        assertThat(space.used()).isZero();
+    }
+
     private List<Path> files() throws IOException {
         try (Stream<Path> all = Files.list(folder)) {
             return all.sorted().toList();
@@ -213,7 +224,8 @@ class StreamLogTest {
                 .isInstanceOf(IOException.class)
                 .hasMessageContaining("damaged at offset")
                 .hasMessageContaining("checksum");
-        assertThat(read(again, StreamSegment.startOf(files().get(2)), 1000)).isNotEmpty(); // it can go on behind it
+        assertThat(read(again, StreamSegment.startOf(files().get(2)), 1000))
+                .isNotEmpty(); // the log can continue after it
     }
 
     @Test
