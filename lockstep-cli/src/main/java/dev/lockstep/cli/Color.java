@@ -12,7 +12,7 @@ enum Color {
         return on(terminal, System.getenv("NO_COLOR"));
     }
 
-    /** @param noColor the environment variable of that name: not empty, it forbids (no-color.org) */
+    /** @param noColor the environment variable NO_COLOR; a value that is not empty turns automatic colour off (no-color.org) */
     boolean on(boolean terminal, @Nullable String noColor) {
         return switch (this) {
             case ALWAYS -> true;

@@ -5,7 +5,7 @@ import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
-/** The options that every command has. {@code -h} is help, though it means the host to redis-cli: here the URI has that. */
+/** The options that every command has. {@code -h} means help, not the host as in redis-cli: the URI names the host. */
 final class CommonOptions {
 
     @Option(
@@ -37,20 +37,20 @@ final class CommonOptions {
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private CommandSpec command;
 
-    /** Makes the log as chatty as asked for, and returns where to print. */
+    /** Sets the log level that the options ask for, and returns where to print. */
     Output output() {
         if (debug || verbose) {
-            Logging.tell(debug);
+            Logging.verbose(debug);
         }
         return new Output(command.commandLine().getOut(), command.commandLine().getErr(), color);
     }
 
-    /** What is to be thrown if options do not go together, or one is out of range: it says so beside a hint to the help. */
+    /** The exception for options that conflict or are out of range. It is printed with a hint at the help. */
     ParameterException misuse(IllegalArgumentException why) {
         return new ParameterException(command.commandLine(), String.valueOf(why.getMessage()), why);
     }
 
-    /** Whether an option was typed, and does not only have its default. */
+    /** Whether the user typed the option, as opposed to its having its default. */
     boolean isGiven(String option) {
         return command.commandLine().getParseResult().hasMatchedOption(option);
     }

@@ -5,13 +5,13 @@ import java.nio.file.Path;
 import java.util.List;
 
 /**
- * The result of a drill of copies as it stands in its JSON. Times count from the start of the first copier.
+ * The JSON result of a copy drill. Times count from the start of the first copier.
  *
  * @param verdict VALID, INVALID or UNKNOWN
- * @param reasons why, if it is not VALID
- * @param command what runs the same drill again
- * @param killsInFullCopy how many copiers were killed while a snapshot was carried over
- * @param caughtUpMillis from the last write until the copy was in step; -1 if it never was
+ * @param reasons why the verdict is not VALID
+ * @param command the command line that repeats the drill
+ * @param killsInFullCopy how many copiers were killed while a snapshot was being copied
+ * @param caughtUpMillis from the last write until the copy was in sync; -1 if it never was
  */
 record CopyFacts(
         int schemaVersion,

@@ -5,11 +5,11 @@ import dev.lockstep.sync.verify.VerifyResult;
 import java.time.Duration;
 
 /**
- * How a cut-over has ended, for who asked for it. Also its JSON.
+ * The result of a cut-over, as text and as JSON.
  *
- * @param cutOver whether the application may go over to the target
- * @param pausedMillis for how long the source had taken no writes by then
- * @param heldMillis for how much longer it takes none
+ * @param cutOver whether the application may switch to the target
+ * @param pausedMillis how long writes to the source have been paused
+ * @param heldMillis how much longer they stay paused
  * @param verification what the comparison found
  */
 record CutOverFacts(

@@ -9,13 +9,13 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The result of a drill of caches beside a database as it stands in its JSON. Times of faults count from the first call.
+ * The JSON result of a database drill. Times of faults count from the first call.
  *
  * @param verdict of Lockstep's caches together: VALID, INVALID or UNKNOWN
- * @param reasons why, if it is not VALID
- * @param command what runs the same drill again
- * @param load what each cache was asked
- * @param caches those of Lockstep first, controls after them
+ * @param reasons why the verdict is not VALID
+ * @param command the command line that repeats the drill
+ * @param load a description of each cache's load
+ * @param caches Lockstep's caches, and then the controls
  */
 record DatabaseFacts(
         int schemaVersion,
@@ -36,9 +36,9 @@ record DatabaseFacts(
     /**
      * One fault of the database. A time is -1 if the drill ended before it.
      *
-     * @param alone whether no other fault put off {@code dueMillis}
+     * @param alone whether no other fault postponed {@code dueMillis}
      * @param dueMillis when the writers of Lockstep's caches had to be back
-     * @param backMillis when they were, by the name of the cache
+     * @param backMillis when they were back, by the name of the cache
      */
     record OutageFacts(
             String kind,
@@ -50,12 +50,12 @@ record DatabaseFacts(
             Map<String, Long> backMillis) {}
 
     /**
-     * What was found of one cache.
+     * The result of one cache.
      *
-     * @param control whether it is there for comparison
+     * @param control whether the cache runs only for comparison
      * @param disagreements how often it disagreed with the database, against its promise
      * @param oldReadsAllowed reads of older values that its promise allows
-     * @param hits how many of its reads Redis answered, from 0 to 1
+     * @param hits the share of its reads that Redis answered, from 0 to 1
      * @param calmHits the same outside of faults; -1 if there was no such time, as with the next two
      * @param partMedianMicros how long it held up a transaction, outside of faults
      * @param readsFromReplica reads whose own load a replica of the database answered

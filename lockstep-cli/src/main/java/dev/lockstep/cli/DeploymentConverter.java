@@ -6,7 +6,7 @@ import java.util.Map;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
-/** Reads a deployment URI. Its own exception type, since picocli quotes the text, password included, for any other. */
+/** Reads a deployment URI. It throws picocli's own exception, because for any other picocli prints the URI with its password. */
 final class DeploymentConverter implements ITypeConverter<Deployment> {
     private static final String USUAL_PASSWORD = "REDISCLI_AUTH";
     private static final String USUAL_PASSWORD_OF_SENTINELS = "REDIS_SENTINEL_PASSWORD";
@@ -25,10 +25,10 @@ final class DeploymentConverter implements ITypeConverter<Deployment> {
     }
 
     /**
-     * With the passwords that the environment has for one of two sides, where the URI has none; else with those that it has
-     * for any.
+     * Reads the URI of a source or target. If the URI has no password, that side's environment variables apply, or else
+     * the general ones.
      *
-     * @param side such as {@code LOCKSTEP_SOURCE}
+     * @param side the prefix of the side's variables, such as {@code LOCKSTEP_SOURCE}
      */
     static Deployment read(String uri, String side, Map<String, String> environment) {
         Map<String, String> own = new HashMap<>(environment);
@@ -44,7 +44,7 @@ final class DeploymentConverter implements ITypeConverter<Deployment> {
         }
     }
 
-    /** Reads the URI of what is copied or compared from. */
+    /** Reads the URI of the source. */
     static final class OfSource implements ITypeConverter<Deployment> {
         @Override
         public Deployment convert(String uri) {
@@ -52,7 +52,7 @@ final class DeploymentConverter implements ITypeConverter<Deployment> {
         }
     }
 
-    /** Reads the URI of what is copied or compared to. */
+    /** Reads the URI of the target. */
     static final class OfTarget implements ITypeConverter<Deployment> {
         @Override
         public Deployment convert(String uri) {

@@ -3,7 +3,7 @@ package dev.lockstep.cli;
 import dev.lockstep.topology.Deployment;
 import picocli.CommandLine.Option;
 
-/** The options that say from which deployment to which other one. */
+/** The options that name the source and the target. */
 final class DeploymentPair {
 
     @Option(

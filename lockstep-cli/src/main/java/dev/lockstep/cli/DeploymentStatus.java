@@ -20,8 +20,7 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What {@code status} shows, as it stands in its JSON: keys never change their meaning within one {@code schemaVersion},
- * and null means that nobody knows.
+ * The JSON of {@code status}. A key never changes its meaning within one {@code schemaVersion}, and null means unknown.
  *
  * @param uri the deployment, passwords masked
  * @param kind standalone, sentinel or cluster
@@ -49,9 +48,9 @@ record DeploymentStatus(
     /**
      * One shard.
      *
-     * @param slots what it owns, as ordered ranges such as 0-5460, or 7 alone
-     * @param slotCount how many these are
-     * @param epoch in which its primary claims them; that of the sentinels for a Sentinel group
+     * @param slots the slots that it owns, as ordered ranges such as 0-5460, or 7 alone
+     * @param slotCount the number of those slots
+     * @param epoch the epoch in which its primary claims the slots; for a Sentinel group, the sentinels' epoch
      */
     record ShardStatus(
             String name,
@@ -64,9 +63,9 @@ record DeploymentStatus(
     /**
      * One data node as it was last observed.
      *
-     * @param link of a replica to its primary: up, down or syncing (a full copy is on its way)
-     * @param lagBytes of a replica: what it lacks of its primary's stream; null in another history
-     * @param lagSeconds of a replica: since it last acknowledged to its primary
+     * @param link a replica's link to its primary: up, down or syncing (a full copy is running)
+     * @param lagBytes how much of its primary's stream a replica lacks; null if their histories differ
+     * @param lagSeconds the time since a replica's last acknowledgement to its primary
      */
     record NodeStatus(
             String address,
@@ -82,7 +81,7 @@ record DeploymentStatus(
             @Nullable Long lagBytes,
             @Nullable Long lagSeconds) {}
 
-    /** One sentinel and its word. */
+    /** One sentinel and what it reports. */
     record SentinelStatus(
             String address,
             boolean reachable,
@@ -97,10 +96,10 @@ record DeploymentStatus(
      * One thing that is wrong.
      *
      * @param severity warn or error
-     * @param kind a word that stays the same, such as no-primary; docs/operate.md lists them
-     * @param shard whose it is; null if that of none, or of several
-     * @param server which server it is about; null if about none, or several
-     * @param text for people, also without the other fields
+     * @param kind a stable code, such as no-primary; docs/operate.md lists them
+     * @param shard the affected shard; null for none or several
+     * @param server the affected server; null for none or several
+     * @param text a description that makes sense without the other fields
      */
     record FindingStatus(
             String severity,
@@ -211,7 +210,7 @@ record DeploymentStatus(
         return info.linkUp() ? "up" : info.syncInProgress() ? "syncing" : "down";
     }
 
-    /** The two were asked at different moments, so a replica may seem ahead: that is no lag. */
+    /** The two servers were asked at different moments, so a replica may seem to be ahead. That counts as no lag. */
     private static @Nullable Long lagBytes(Position replica, @Nullable Position primary) {
         return primary == null || !replica.history().equals(primary.history())
                 ? null

@@ -12,10 +12,10 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code lockstep doctor}: what will lose data, or keep a failover from succeeding, before it happens. */
+/** {@code lockstep doctor}: finds in advance what would lose data or make a failover fail. */
 @Command(
         name = "doctor",
-        versionProvider = Version.class,
+        versionProvider = VersionProvider.class,
         sortOptions = false,
         abbreviateSynopsis = true,
         description = {
@@ -86,6 +86,5 @@ final class DoctorCommand implements Callable<Integer> {
                 : ExitCode.OK;
     }
 
-    /** Its JSON. */
     private record Facts(int schemaVersion, List<Report> deployments) {}
 }

@@ -28,7 +28,7 @@ import picocli.CommandLine.Option;
 /** {@code lockstep drill}: faults on real servers under load, and a verdict. */
 @Command(
         name = "drill",
-        versionProvider = Version.class,
+        versionProvider = VersionProvider.class,
         sortOptions = false,
         abbreviateSynopsis = true,
         description = {
@@ -175,8 +175,7 @@ final class DrillCommand implements Callable<Integer> {
         if (json) {
             output.json(CopyFacts.of(result, report));
         } else {
-            output.text("\n" + result.text());
-            sayWhereAndHow(result.settings().command(), output);
+            print(result.text(), result.settings().command(), output);
         }
         return exitCode(List.of(result.verdict().kind()));
     }
@@ -187,18 +186,18 @@ final class DrillCommand implements Callable<Integer> {
         if (json) {
             output.json(DatabaseFacts.of(result, report));
         } else {
-            output.text("\n" + result.text());
-            sayWhereAndHow(result.settings().command(), output);
+            print(result.text(), result.settings().command(), output);
         }
         return exitCode(List.of(result.verdict().kind()));
     }
 
-    private void sayWhereAndHow(String command, Output output) {
+    private void print(String table, String command, Output output) {
+        output.text("\n" + table);
         output.line("\nReport: " + report.toAbsolutePath().toUri());
         if (picture != null) {
             output.line("Picture: " + picture.toAbsolutePath().toUri());
         }
-        output.line("Again:  " + command.replace("lockstep drill", Main.commandName() + " drill"));
+        output.line("Again:  " + command.replace("lockstep drill", Output.commandName() + " drill"));
     }
 
     private ExitCode runDrill(Drill drill, Output output) throws InterruptedException {
@@ -210,8 +209,7 @@ final class DrillCommand implements Callable<Integer> {
         if (json) {
             output.json(DrillFacts.of(result, report));
         } else {
-            output.text("\n" + VerdictTable.text(result));
-            sayWhereAndHow(result.settings().command(), output);
+            print(VerdictTable.text(result), result.settings().command(), output);
         }
         return exitCode(List.of(result.verdict().kind()));
     }

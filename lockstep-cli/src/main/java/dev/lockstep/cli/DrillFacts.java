@@ -11,10 +11,10 @@ import java.util.List;
 import java.util.Map;
 
 /**
- * The result of a drill as it stands in its JSON. Times of faults count from the first call.
+ * The JSON result of a client drill. Times of faults count from the first call.
  *
  * @param verdict of the client that the drill is about: VALID, INVALID or UNKNOWN
- * @param command what runs the same drill again
+ * @param command the command line that repeats the drill
  */
 record DrillFacts(
         int schemaVersion,
@@ -33,15 +33,15 @@ record DrillFacts(
     record FaultFacts(String kind, String target, long fromMillis, long healedMillis, long settledMillis) {}
 
     /**
-     * What was found of one client.
+     * The result of one client.
      *
      * @param violations how often each promise was broken
-     * @param toldThere how many more writes were told to be lost than are
-     * @param failures every call that ended with an exception, by its sort; those of {@code unconfirmed} are among them
-     * @param readsByReplica -1 if nobody counted
+     * @param toldThere how many writes the client reported as lost although they are present
+     * @param failures every call that ended with an exception, by kind, including those of {@code unconfirmed}
+     * @param readsByReplica -1 if they were not counted
      * @param callsFailed the failures without those of {@code unconfirmed}
-     * @param unconfirmed writes that were executed, and told as asked for that too few replicas hold them yet; -1 if the
-     *     client never asks
+     * @param unconfirmed durable writes that were executed, but that too few replicas confirmed in time; -1 if the client makes no
+     *     durable writes
      */
     record ClientFacts(
             String name,

@@ -15,7 +15,7 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
-/** The options from which a drill's settings are made; what is not given is as the settings have it. */
+/** The options that make a drill's settings. An option that is not given keeps the default of the settings. */
 final class DrillOptions {
 
     private static final String POSTGRESQL = "/postgres-linux-x86_64.txz";
@@ -171,7 +171,7 @@ final class DrillOptions {
             order = 17)
     private boolean noControls;
 
-    /** What is to be drilled. Throws an IllegalArgumentException for anything unknown. */
+    /** Throws an IllegalArgumentException for an unknown workload. */
     Workload workload() {
         return Arrays.stream(Workload.values())
                 .filter(known -> known.id().equals(workload))
@@ -182,7 +182,7 @@ final class DrillOptions {
 
     /** Throws an IllegalArgumentException for a value that is out of its range, or that has no meaning for caches. */
     DatabaseDrillSettings databaseSettings() {
-        refuseThoseOfCopies();
+        refuseSyncOptions();
         String instead = "the load is fixed, and the report says what it is";
         refuse("--rate", rate, instead);
         refuse("--threads", threads, instead);
@@ -221,7 +221,7 @@ final class DrillOptions {
         return file;
     }
 
-    private void refuseThoseOfDatabases() {
+    private void refuseDatabaseOptions() {
         String instead = "use --workload " + Workload.DATABASE.id();
         refuse("--database-faults", databaseFaults, instead);
         refuse("--database-bin", databaseBin, instead);
@@ -235,7 +235,7 @@ final class DrillOptions {
         return DrillSettings.Topology.parse(topology == null ? "sentinel" : topology);
     }
 
-    private void refuseThoseOfCopies() {
+    private void refuseSyncOptions() {
         String instead = workload() == Workload.CLIENT ? "add --workload " + Workload.SYNC.id() : "leave it out";
         refuse("--source", source, instead);
         refuse("--target", target, instead);
@@ -244,7 +244,7 @@ final class DrillOptions {
 
     /** Throws an IllegalArgumentException for a value that is out of its range, or that has no meaning for a copy. */
     CopyDrillSettings copySettings() {
-        refuseThoseOfDatabases();
+        refuseDatabaseOptions();
         refuse("--topology", topology, "use --source and --target");
         refuse("--threads", threads, "one thread writes");
         refuse("--timeout", timeout, "leave it out");
@@ -270,8 +270,8 @@ final class DrillOptions {
 
     /** Throws an IllegalArgumentException for a value that is out of its range, or that has a meaning only for a copy. */
     DrillSettings settings(boolean drawn) {
-        refuseThoseOfDatabases();
-        refuseThoseOfCopies();
+        refuseDatabaseOptions();
+        refuseSyncOptions();
         DrillSettings.Topology what = servers();
         boolean story = !drawn && seed == null && duration == null && faults == null;
         DrillSettings settings =

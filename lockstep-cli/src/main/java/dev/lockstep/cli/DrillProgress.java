@@ -4,7 +4,7 @@ import dev.lockstep.drill.DrillListener;
 import java.util.Locale;
 import java.util.stream.Collectors;
 
-/** Tells on stderr how a drill goes on: faults as lines, and below them, on a terminal, one line that is kept up to date. */
+/** Prints a drill's progress on stderr: one line per fault and, on a terminal, a status line below them that is rewritten. */
 final class DrillProgress implements DrillListener {
     private static final String REWRITE = "\r\033[K";
     private static final long SECOND = 1_000_000_000;
@@ -12,7 +12,7 @@ final class DrillProgress implements DrillListener {
 
     private final Output output;
     private final boolean terminal = Output.isTerminal(2);
-    private long told;
+    private long lastPrintedSecond;
 
     DrillProgress(Output output) {
         this.output = output;
@@ -20,7 +20,7 @@ final class DrillProgress implements DrillListener {
 
     @Override
     public void onPhase(String what) {
-        told = 0;
+        lastPrintedSecond = 0;
         line(what.substring(0, 1).toUpperCase(Locale.ROOT) + what.substring(1) + " ...");
     }
 
@@ -35,23 +35,20 @@ final class DrillProgress implements DrillListener {
         String text = now.atNanos() / SECOND + "/" + now.lengthNanos() / SECOND + " s  "
                 + (now.primaries().size() == 1 ? "primary " : "primaries ")
                 + String.join(" ", now.primaries()) + "  " + clients;
-        if (terminal) {
-            output.err().print(REWRITE + text);
-            output.err().flush();
-        } else if (now.atNanos() / SECOND - told >= RARELY) {
-            told = now.atNanos() / SECOND;
-            line(text);
-        }
+        status(now.atNanos(), text);
     }
 
     @Override
     public void onCopy(long atNanos, String how, long writesPerSecond) {
-        String text = atNanos / SECOND + " s  " + how + "  " + writesPerSecond + " writes/s";
+        status(atNanos, atNanos / SECOND + " s  " + how + "  " + writesPerSecond + " writes/s");
+    }
+
+    private void status(long atNanos, String text) {
         if (terminal) {
             output.err().print(REWRITE + text);
             output.err().flush();
-        } else if (atNanos / SECOND - told >= RARELY) {
-            told = atNanos / SECOND;
+        } else if (atNanos / SECOND - lastPrintedSecond >= RARELY) {
+            lastPrintedSecond = atNanos / SECOND;
             line(text);
         }
     }

@@ -50,7 +50,7 @@ final class Durations implements ITypeConverter<Duration> {
             try {
                 option.setValue(new Durations().convert(follows ? args.pop() : USUAL));
             } catch (TypeConversionException e) {
-                // What else is thrown here, picocli decorates with all arguments, passwords included.
+                // For any other exception, picocli prints all arguments, passwords included.
                 throw new ParameterException(command.commandLine(), String.valueOf(e.getMessage()), e);
             }
         }

@@ -2,17 +2,17 @@ package dev.lockstep.cli;
 
 /** How a command ended, for the shell. */
 enum ExitCode {
-    /** It did what it was asked; also a command that runs until it is stopped, and was. */
+    /** The command succeeded. Also for a command that runs until it is stopped. */
     OK(0),
-    /** It failed, or a drill did not see enough to give a verdict. */
+    /** The command failed, or a drill did not see enough to give a verdict. */
     FAILURE(1),
-    /** Its arguments make no sense. */
+    /** The arguments are wrong. */
     USAGE(2),
-    /** It did what it was asked, and found that a promise was broken. */
+    /** The command ran to its end, and found a broken promise, a difference, or what {@code --fail-on} names. */
     FINDINGS(3),
-    /** No verified primary: nothing listens, nobody answers, or the credentials are refused. */
+    /** No verified primary: nothing listens, no server answers, or the credentials are refused. */
     CANNOT_CONNECT(4),
-    /** Stopped before there was a result. */
+    /** The command was stopped before it had a result. */
     INTERRUPTED(130);
 
     private final int code;

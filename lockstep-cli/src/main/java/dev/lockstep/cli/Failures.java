@@ -18,7 +18,7 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.ParseResult;
 import picocli.CommandLine.UnmatchedArgumentException;
 
-/** What a failed command says, and its exit code. Never a stack trace without {@code --debug}, never a password. */
+/** The message and the exit code of a failed command. It never prints a password, and a stack trace only with {@code --debug}. */
 final class Failures implements IParameterExceptionHandler, IExecutionExceptionHandler, IExitCodeExceptionMapper {
 
     @Override
@@ -34,7 +34,7 @@ final class Failures implements IParameterExceptionHandler, IExecutionExceptionH
         return ExitCode.USAGE.code();
     }
 
-    /** Says which commands there are if the word for one is none. */
+    /** If the user typed an unknown command, prints the likely or the available commands, and returns true. */
     private static boolean isCommandMistyped(ParameterException failure) {
         CommandLine command = failure.getCommandLine();
         if (!(failure instanceof UnmatchedArgumentException unmatched)
@@ -53,7 +53,7 @@ final class Failures implements IParameterExceptionHandler, IExecutionExceptionH
         return true;
     }
 
-    /** Of what was not understood only the first piece, cut at '=': the rest may be a password. */
+    /** Quotes only the first unknown argument, cut at '=', because the rest may be a password. */
     private static String wrongUsage(ParameterException failure) {
         if (failure instanceof UnmatchedArgumentException unmatched) {
             String first = unmatched.getUnmatched().get(0);
@@ -65,7 +65,7 @@ final class Failures implements IParameterExceptionHandler, IExecutionExceptionH
                 .replaceFirst("^Invalid value for positional parameter at index \\d+ \\([^)]*\\): ", ""));
     }
 
-    /** Without the user info of any URI in it, which ends with the last @: a password may have some of its own. */
+    /** Masks the user info of every URI in the text. The user info ends at the last @, because a password may contain one. */
     static String masked(String text) {
         return text.replaceAll("://\\S*@", "://***@").replaceAll("(?i)(password=)[^&#\\s]*", "$1***");
     }

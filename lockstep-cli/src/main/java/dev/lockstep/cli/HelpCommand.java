@@ -11,10 +11,10 @@ import picocli.CommandLine.Parameters;
 import picocli.CommandLine.Spec;
 import picocli.CommandLine.UnmatchedArgumentException;
 
-/** {@code lockstep help}: the same as {@code --help}, for those who type it so. */
+/** {@code lockstep help}: the same as {@code --help}. */
 @Command(
         name = "help",
-        versionProvider = Version.class,
+        versionProvider = VersionProvider.class,
         sortOptions = false,
         abbreviateSynopsis = true,
         description = "Prints the help of a command, or the list of all commands.")

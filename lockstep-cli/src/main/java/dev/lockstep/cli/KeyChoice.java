@@ -6,7 +6,7 @@ import java.util.Set;
 import java.util.TreeSet;
 import picocli.CommandLine.Option;
 
-/** The options that say which keys are meant; all if none is given. */
+/** The options that select keys. Without them, all keys are selected. */
 final class KeyChoice {
 
     @Option(

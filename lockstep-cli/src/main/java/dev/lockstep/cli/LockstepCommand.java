@@ -4,7 +4,7 @@ import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 
-/** The command itself, without a subcommand: a short help. */
+/** The root command, which prints a short help when it has no subcommand. */
 @Command(
         name = "lockstep",
         subcommands = {
@@ -17,7 +17,7 @@ import picocli.CommandLine.Mixin;
             DrillCommand.class,
             HelpCommand.class
         },
-        versionProvider = Version.class,
+        versionProvider = VersionProvider.class,
         sortOptions = false,
         description =
                 "Starts, watches, copies and compares Redis and Valkey deployments, and tests clients while servers"
@@ -58,7 +58,7 @@ final class LockstepCommand implements Callable<Integer> {
 
                 %1$s --help lists all commands.
                 %1$s COMMAND --help lists the options of a command.
-                """.formatted(Main.commandName()));
+                """.formatted(Output.commandName()));
         return ExitCode.OK.code();
     }
 }

@@ -11,9 +11,9 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * The log of the command: warnings, on stderr, without stack traces, until somebody asks for more.
+ * The command's log. By default it prints warnings on stderr, without stack traces.
  *
- * <p>Found by Logback as a service. A configuration in Java starts a tenth of a second sooner than one in XML.
+ * <p>Logback finds this class as a service. A configuration in Java starts a tenth of a second sooner than one in XML.
  */
 public final class Logging extends ContextAwareBase implements Configurator {
     private static final String BRIEF = "lockstep: %replace(%msg){'(?s):?\\n.*', ''}%n%nopex"; // the first line
@@ -23,15 +23,15 @@ public final class Logging extends ContextAwareBase implements Configurator {
     @Override
     public ExecutionStatus configure(LoggerContext context) {
         install(context, BRIEF, Level.WARN);
-        // Every command tells of primaries that are away in its own way, and a drill makes them so
+        // Each command reports an unreachable primary in its own way, and a drill kills primaries on purpose.
         context.getLogger("dev.lockstep.topology.ShardWatch").setLevel(Level.ERROR);
-        // Only the controls of a drill use this, and their figures say what became of them
+        // Only a drill's controls use this package, and their figures show their failures.
         context.getLogger("io.lettuce.core.masterreplica").setLevel(Level.OFF);
         return ExecutionStatus.DO_NOT_INVOKE_NEXT_IF_ANY;
     }
 
-    /** Also what goes on; with {@code everything} also the details and stack traces. */
-    static void tell(boolean everything) {
+    /** Logs progress too. With {@code everything}, also logs details and stack traces. */
+    static void verbose(boolean everything) {
         LoggerContext context = (LoggerContext) LoggerFactory.getILoggerFactory();
         context.reset();
         install(context, everything ? FULL : CHATTY, everything ? Level.DEBUG : Level.INFO);

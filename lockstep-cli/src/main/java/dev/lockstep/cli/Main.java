@@ -7,7 +7,7 @@ import java.nio.charset.StandardCharsets;
 import picocli.CommandLine;
 import picocli.CommandLine.Help.Ansi;
 
-/** The entry of the program: builds the command line, runs one command, ends with its exit code. */
+/** The entry point, which builds the command line, runs one command and exits with its code. */
 public final class Main {
 
     private Main() {}
@@ -20,7 +20,7 @@ public final class Main {
         System.exit(code);
     }
 
-    /** UTF-8 whatever the locale says: JSON is never anything else. */
+    /** Writes UTF-8 in every locale, because JSON requires it. */
     private static PrintWriter writer(FileDescriptor descriptor) {
         return new PrintWriter(new FileOutputStream(descriptor), true, StandardCharsets.UTF_8);
     }
@@ -28,7 +28,7 @@ public final class Main {
     static CommandLine commandLine() {
         Failures failures = new Failures();
         CommandLine commandLine = new CommandLine(new LockstepCommand())
-                .setCommandName(commandName())
+                .setCommandName(Output.commandName())
                 .setColorScheme(CommandLine.Help.defaultColorScheme(Ansi.OFF))
                 .setUsageHelpWidth(80)
                 .setCaseInsensitiveEnumValuesAllowed(true)
@@ -37,11 +37,5 @@ public final class Main {
                 .setExitCodeExceptionMapper(failures);
         commandLine.setUsageHelpLongOptionsMaxWidth(32);
         return commandLine;
-    }
-
-    /** As the user typed it, so that the examples in the help work as typed; the launcher knows. */
-    static String commandName() {
-        String typed = System.getProperty("lockstep.command", "lockstep");
-        return typed.contains(" ") ? "'" + typed + "'" : typed;
     }
 }

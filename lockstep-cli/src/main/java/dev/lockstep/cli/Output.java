@@ -7,7 +7,7 @@ import org.jline.utils.AttributedString;
 import tools.jackson.databind.MapperFeature;
 import tools.jackson.databind.json.JsonMapper;
 
-/** Where a command prints: data to stdout, what only a person wants to know meanwhile to stderr. */
+/** Where a command prints: results go to stdout, and progress goes to stderr. */
 final class Output {
     private final PrintWriter out;
     private final PrintWriter err;
@@ -19,13 +19,19 @@ final class Output {
         this.color = color;
     }
 
-    /** Whether stdout (1) or stderr (2) is a terminal. A JVM cannot find out; the launcher did, and without it: no. */
+    /** Whether stdout (1) or stderr (2) is a terminal. Only the launcher can find out, so the answer is false without it. */
     static boolean isTerminal(int descriptor) {
         return Arrays.asList(System.getProperty("lockstep.terminals", "").split(",", -1))
                 .contains(String.valueOf(descriptor));
     }
 
-    /** Text that ends its own lines. */
+    /** The command's name as the user typed it, so that printed examples work as they are. The launcher passes it. */
+    static String commandName() {
+        String typed = System.getProperty("lockstep.command", "lockstep");
+        return typed.contains(" ") ? "'" + typed + "'" : typed;
+    }
+
+    /** Prints text that has its own line breaks. */
     void text(String text) {
         out.print(text);
         out.flush();
@@ -35,13 +41,13 @@ final class Output {
         out.println(line);
     }
 
-    /** Coloured where that is wanted. */
+    /** Prints lines, in colour if colour is on. */
     void lines(List<AttributedString> lines) {
         boolean coloured = color.on(isTerminal(1));
         lines.forEach(line -> out.println(coloured ? line.toAnsi() : line.toString()));
     }
 
-    /** Whether somebody still reads what is printed: {@code head} goes away when it has seen enough. */
+    /** Whether stdout still has a reader. {@code head}, for example, closes it early. */
     boolean isRead() {
         return !out.checkError();
     }
@@ -50,7 +56,7 @@ final class Output {
         return color;
     }
 
-    /** One object on one line. */
+    /** Prints one object on one line. */
     void json(Object value) {
         out.println(Json.MAPPER.writeValueAsString(value));
     }
@@ -63,7 +69,7 @@ final class Output {
         return err;
     }
 
-    /** Loaded by the first command that wants JSON: the others start without it. */
+    /** Loads Jackson on first use, so that commands without JSON start sooner. */
     private static final class Json {
         static final JsonMapper MAPPER = JsonMapper.builder()
                 .disable(MapperFeature.SORT_PROPERTIES_ALPHABETICALLY)

@@ -4,14 +4,14 @@ import dev.lockstep.sync.Preflight;
 import java.util.List;
 
 /**
- * What was seen before a copy. Also its JSON.
+ * The result of the checks before a copy, as text and as JSON.
  *
- * @param ready whether nothing stands in the way
+ * @param ready whether the copy can start
  */
 record PreflightFacts(int schemaVersion, String from, String to, boolean ready, List<FindingFacts> findings) {
 
     /**
-     * One thing.
+     * One finding.
      *
      * @param weight OK, WARNING or FAILS
      * @param advice empty if there is nothing to do

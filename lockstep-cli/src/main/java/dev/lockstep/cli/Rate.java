@@ -4,7 +4,7 @@ import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
 /**
- * So much per second: {@code 5000} are keys, {@code 20M} bytes.
+ * A limit per second: {@code 5000} means keys, and {@code 20M} means bytes.
  *
  * @param keys 0 if it is bytes
  * @param bytes 0 if it is keys
@@ -13,7 +13,6 @@ record Rate(long keys, long bytes) {
 
     static final Rate NONE = new Rate(0, 0);
 
-    /** Reads what was typed. */
     static final class Converter implements ITypeConverter<Rate> {
         @Override
         public Rate convert(String text) {

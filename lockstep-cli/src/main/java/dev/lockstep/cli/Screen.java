@@ -10,7 +10,7 @@ import org.jline.terminal.TerminalBuilder;
 import org.jline.utils.AttributedString;
 import org.jline.utils.Display;
 
-/** Where a text that changes is shown: in place on a terminal, one block after another elsewhere. */
+/** Shows changing text: in place on a terminal, and one block after another elsewhere. */
 interface Screen extends AutoCloseable {
 
     void show(List<AttributedString> lines);
@@ -18,11 +18,11 @@ interface Screen extends AutoCloseable {
     @Override
     default void close() {}
 
-    /** In place if asked for and possible. */
+    /** Returns a screen that redraws in place, if that is asked for and possible. */
     static Screen on(Output output, boolean inPlace) {
         if (inPlace && Output.isTerminal(1)) {
             try {
-                // Without its signal handlers: Ctrl-C belongs to StopSignal.
+                // Turn off JLine's signal handlers, because StopSignal handles Ctrl-C.
                 Terminal terminal = TerminalBuilder.builder()
                         .system(true)
                         .dumb(true)
@@ -49,7 +49,7 @@ interface Screen extends AutoCloseable {
         }
     }
 
-    /** The lower lines of a terminal, painted anew where they differ. */
+    /** The bottom lines of a terminal, which are redrawn where they have changed. */
     final class InPlace implements Screen {
         private static final int MARGIN = 4;
 
@@ -75,7 +75,7 @@ interface Screen extends AutoCloseable {
             display.update(fitted(painted, columns - 1, rows - 1), -1);
         }
 
-        /** Long lines go on below, further to the right; what does not fit below each other is counted. */
+        /** Wraps long lines with an indent. Replaces the lines that exceed the height by their count. */
         static List<AttributedString> fitted(List<AttributedString> lines, int columns, int rows) {
             List<AttributedString> fitted = new ArrayList<>();
             for (AttributedString line : lines) {

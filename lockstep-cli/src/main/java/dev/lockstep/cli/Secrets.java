@@ -6,7 +6,7 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
-/** The passwords that servers to be started shall have, and where they come from. */
+/** The options that give passwords to the servers that {@code up} starts. */
 final class Secrets {
 
     @Option(
@@ -40,7 +40,7 @@ final class Secrets {
                     + " able to change it.")
     private @Nullable Path sentinelPasswordFile;
 
-    /** Of the data nodes: as an option, else from a file, else from the environment as redis-cli takes it. */
+    /** The data nodes' password: from the option, else from the file, else from the variable that redis-cli reads. */
     @Nullable
     String password(Map<String, String> environment, Output output) {
         String given = one("--password", password, passwordFile, output);

@@ -38,7 +38,7 @@ final class Sizes implements ITypeConverter<Long> {
                 + "' is not a size above zero; expected a number of bytes or one with K, M, G or T, such as 8G");
     }
 
-    /** A number of bytes for people: with one decimal, in the largest unit that leaves something before the point. */
+    /** Formats bytes with one decimal, in the largest unit that gives a number of at least 1. */
     static String text(long bytes) {
         if (bytes < STEP) {
             return bytes + " B";

@@ -3,13 +3,13 @@ package dev.lockstep.cli;
 import java.util.Collection;
 import java.util.List;
 
-/** What somebody may have meant who mistyped a word. */
+/** Suggests the word that a user who made a typo may have meant. */
 final class Spelling {
     private static final int MOST_SLIPS = 2;
 
     private Spelling() {}
 
-    /** The words that are nearest, or that begin so; none if all are far away. */
+    /** The nearest words, and those that start with the typed text; none if all are too different. */
     static List<String> nearest(String typed, Collection<String> words) {
         int most = Math.min(MOST_SLIPS, typed.length() / 2);
         int least = words.stream().mapToInt(word -> slips(typed, word)).min().orElse(Integer.MAX_VALUE);
@@ -19,7 +19,7 @@ final class Spelling {
                 .toList();
     }
 
-    /** How many letters were left out, added, mistaken, or exchanged with their neighbour. */
+    /** The edit distance: how many letters were omitted, added, replaced, or swapped with a neighbour. */
     private static int slips(String typed, String word) {
         int[][] slips = new int[typed.length() + 1][word.length() + 1];
         for (int i = 0; i <= typed.length(); i++) {

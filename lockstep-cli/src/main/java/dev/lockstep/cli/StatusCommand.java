@@ -13,10 +13,10 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code lockstep status}: who is primary and owns which slots, and how far each copy is. */
+/** {@code lockstep status}: shows the primaries, their slots, and the lag of each replica. */
 @Command(
         name = "status",
-        versionProvider = Version.class,
+        versionProvider = VersionProvider.class,
         sortOptions = false,
         abbreviateSynopsis = true,
         description = {
@@ -99,7 +99,7 @@ final class StatusCommand implements Callable<Integer> {
                 if (watch == null || e.kind() != TopologyException.Kind.NO_PRIMARY) {
                     return withoutPrimary(observation, e, output);
                 }
-                // Who wants to watch a deployment may come in the middle of a failover
+                // With --watch, keep going: the user may have started the command during a failover.
             }
             return watch == null ? once(observation, output) : watch(observation, watch, output);
         }
@@ -125,7 +125,7 @@ final class StatusCommand implements Callable<Integer> {
         }
     }
 
-    /** What there is without a primary is worth knowing, too: who is left, and what the sentinels say. */
+    /** Without a primary, still shows the remaining nodes and what the sentinels report. */
     private ExitCode withoutPrimary(Observation observation, TopologyException why, Output output) {
         DeploymentStatus status = of(observation.snapshot());
         if (json || status.isAnswered()) {

@@ -20,7 +20,7 @@ import org.jspecify.annotations.Nullable;
 
 /** What {@code status} shows, as lines for people. Colour only repeats what a word says. */
 final class StatusText {
-    /* The tables fit into 80 columns as long as no address is long: so what is wrong, and why, stands above them. */
+    /* The tables fit into 80 columns unless an address is long. To keep them narrow, problems are printed above them. */
 
     private static final String UNKNOWN = "-";
 
@@ -53,7 +53,7 @@ final class StatusText {
                 : Table.styled("WARNING: " + text, DEFAULT.foreground(YELLOW));
     }
 
-    /** One table, so that the columns of all shards stand below each other; in a cluster each has a line of its own. */
+    /** Uses one table, so that the columns of all shards line up. In a cluster, each shard also gets a heading. */
     private static void shards(DeploymentStatus status, List<AttributedString> lines) {
         boolean cluster = status.isCluster();
         String title = cluster ? "SHARD" : status.shards().get(0).name();
@@ -78,7 +78,7 @@ final class StatusText {
         return Table.styled(shard.name() + "  " + slots + ", epoch " + shard.epoch(), BOLD);
     }
 
-    /** As many rows as it has replicas, and one for its primary. */
+    /** Adds one row for the shard's primary, and one for each replica. */
     private static void nodes(ShardStatus shard, Table table) {
         if (shard.primary() == null) {
             table.row(Table.styled("no primary", DEFAULT.foreground(RED)), "", "", "", "", "", "");

@@ -5,10 +5,10 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jline.utils.Signals;
 
 /**
- * Ctrl-C, TERM or a closed terminal, as an interrupt of the thread that runs the command.
+ * Turns Ctrl-C, TERM or a closed terminal into an interrupt of the thread that runs the command.
  *
- * <p>So a command cleans up by the way it unwinds, and ends with an exit code of its own choice instead of the one that
- * a JVM gives itself. Who insists with a third signal ends it at once; the guardians of local servers still clean up.
+ * <p>The command then cleans up as its stack unwinds, and chooses its own exit code. A third signal ends the JVM at once. The
+ * guardians of local servers still clean up after that.
  */
 final class StopSignal {
     private static final String[] SIGNALS = {"INT", "TERM", "HUP"};
@@ -16,7 +16,7 @@ final class StopSignal {
 
     private StopSignal() {}
 
-    /** Runs the task; when it is stopped by a signal, that ends as {@code whenStopped} says. */
+    /** Runs the task, and returns its exit code, or {@code whenStopped} if a signal stopped it. */
     static int stops(ExitCode whenStopped, Callable<ExitCode> task) throws Exception {
         Thread runner = Thread.currentThread();
         AtomicInteger received = new AtomicInteger();

@@ -17,7 +17,7 @@ import picocli.CommandLine.TypeConversionException;
 /** {@code lockstep switchover}: makes a replica the primary, without losing a write. */
 @Command(
         name = "switchover",
-        versionProvider = Version.class,
+        versionProvider = VersionProvider.class,
         sortOptions = false,
         abbreviateSynopsis = true,
         description = {
@@ -82,7 +82,7 @@ final class SwitchoverCommand implements Callable<Integer> {
             return ExitCode.OK;
         } catch (SwitchoverException e) {
             if (Thread.currentThread().isInterrupted()) {
-                output.progress("lockstep: " + e.getMessage()); // who stops it wants to know what it left behind
+                output.progress("lockstep: " + e.getMessage()); // the user must learn what the stop left behind
             }
             throw e;
         }

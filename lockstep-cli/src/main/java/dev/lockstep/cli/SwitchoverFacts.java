@@ -6,11 +6,11 @@ import java.util.List;
 import java.util.Locale;
 
 /**
- * What an operator wants to know of a switchover. Also its JSON.
+ * The result of a switchover, as text and as JSON.
  *
- * @param writeGapMillis for how long nobody took writes
+ * @param writeGapMillis how long no server accepted writes
  * @param formerHistory the replication id that ended
- * @param cutOffsetBytes where in it the new primary's history begins; no acknowledged write lies beyond
+ * @param cutOffsetBytes the offset at which the new primary's history begins; no acknowledged write comes after it
  * @param history the replication id that began
  * @param remarks what did not go as planned and does no harm to the data
  */

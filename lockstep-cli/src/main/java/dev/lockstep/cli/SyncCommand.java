@@ -26,7 +26,7 @@ import picocli.CommandLine.Option;
 /** {@code lockstep sync}: keeps a second deployment equal to a first. */
 @Command(
         name = "sync",
-        versionProvider = Version.class,
+        versionProvider = VersionProvider.class,
         sortOptions = false,
         abbreviateSynopsis = true,
         description = {
@@ -211,7 +211,7 @@ final class SyncCommand implements Callable<Integer> {
         }
     }
 
-    /** Tells of keys that the target has already. */
+    /** Reports keys that the target already has. */
     private static final class KeysAtTarget implements SyncListener {
         private final Output output;
         private volatile boolean waiting;
@@ -234,7 +234,7 @@ final class SyncCommand implements Callable<Integer> {
             waiting = true;
         }
 
-        /** Whoever waits for the end would wait for ever. */
+        /** Throws if the copy waits for an empty source, because a command that awaits the end would wait forever. */
         void throwIfInTheWay() {
             if (waiting) {
                 throw new SyncException(
@@ -270,7 +270,7 @@ final class SyncCommand implements Callable<Integer> {
                     .exclude(keys.exclude())
                     .databases(keys.databases())
                     .run();
-        } catch (TopologyException e) { // it is no failure to connect: the copy has been under way
+        } catch (TopologyException e) { // not a failure to connect: the copy was already running
             throw new SyncException(
                     "The two could not be compared: " + e.getMessage()
                             + ". The source takes writes again, and the copy is unchanged; start the"

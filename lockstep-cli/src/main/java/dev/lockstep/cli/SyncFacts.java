@@ -5,11 +5,11 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How far a copy is, for who watches it. Also its JSON.
+ * The progress of a copy, as text and as JSON.
  *
  * @param elapsedMillis since this process began
  * @param inStep whether the target follows, and holds all that the source was last seen to have written
- * @param shards those of the source
+ * @param shards the shards of the source
  */
 record SyncFacts(
         int schemaVersion, String from, String to, long elapsedMillis, boolean inStep, List<ShardFacts> shards) {
@@ -18,16 +18,16 @@ record SyncFacts(
      * One shard of the source.
      *
      * @param phase CONNECTING, FULL_COPY, CATCH_UP or LIVE
-     * @param snapshotBytes how much of the snapshot has been carried over
-     * @param snapshotTotalBytes how large it is; null while the source has not told
-     * @param keys how many keys of the snapshot have been carried over
-     * @param keysPerSecond lately; null if there is nothing to tell of
-     * @param bytesPerSecond lately: of the snapshot, later of the stream; null if there is nothing to tell of
-     * @param secondsLeft until the snapshot has been carried over; null if nobody can tell
+     * @param snapshotBytes how much of the snapshot has been copied
+     * @param snapshotTotalBytes the size of the snapshot; null until the source reports it
+     * @param keys how many keys of the snapshot have been copied
+     * @param keysPerSecond the recent rate; null if there is none
+     * @param bytesPerSecond the recent rate of the snapshot, later of the stream; null if there is none
+     * @param secondsLeft until the snapshot has been copied; null if unknown
      * @param commands how many commands and transactions of the stream have been applied
      * @param lagBytes how much of the stream the target does not hold yet; null before the full copy is done
-     * @param lagMillis for how long the oldest of it waits here; null before the full copy is done
-     * @param problem what hinders it; null if nothing does
+     * @param lagMillis how long the oldest of those bytes has waited here; null before the full copy is done
+     * @param problem what blocks the copy; null if nothing does
      */
     record ShardFacts(
             String shard,

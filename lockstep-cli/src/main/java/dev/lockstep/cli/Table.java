@@ -35,14 +35,13 @@ final class Table {
         return new AttributedString(text, style);
     }
 
-    /** What a server says may hold anything; a cell is one line. */
+    /** Puts a cell on one line, because a server's text may contain control characters. */
     private static AttributedString oneLine(CharSequence cell) {
         return cell instanceof AttributedString styled
                 ? styled
                 : new AttributedString(cell.toString().replaceAll("\\p{Cntrl}+", " "));
     }
 
-    /** The same as {@link #lines} further to the right. */
     List<AttributedString> indented(int columns) {
         AttributedString margin = new AttributedString(" ".repeat(columns));
         return lines().stream()
@@ -50,7 +49,7 @@ final class Table {
                 .toList();
     }
 
-    /** The titles and the rows, without trailing spaces and without columns in which no row says anything. */
+    /** The titles and the rows, without trailing spaces and without columns that are empty in every row. */
     List<AttributedString> lines() {
         List<List<AttributedString>> all = new ArrayList<>();
         all.add(titles.stream()

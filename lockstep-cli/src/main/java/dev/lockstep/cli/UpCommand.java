@@ -16,7 +16,7 @@ import picocli.CommandLine.Parameters;
 /** {@code lockstep up}: real servers on this machine, for as long as the command runs. */
 @Command(
         name = "up",
-        versionProvider = Version.class,
+        versionProvider = VersionProvider.class,
         sortOptions = false,
         abbreviateSynopsis = true,
         description = {
@@ -150,12 +150,12 @@ final class UpCommand implements Callable<Integer> {
             if (port != null || kind.usualPortsAreFree(size())) {
                 throw e;
             }
-            kind.takeFreePorts(plan, size(), output); // somebody took a usual one since it was seen free
+            kind.takeFreePorts(plan, size(), output); // another process took a default port after the check
             return plan.start();
         }
     }
 
-    /** Clients learn from CLUSTER SLOTS where the replicas are, many of them only once: when they connect. */
+    /** Waits until CLUSTER SLOTS lists the replicas, because many clients ask only once, when they connect. */
     private static void awaitReplicas(LocalDeployment cluster) throws InterruptedException {
         int replicas = cluster.dataNodes().size() - cluster.primaries().size();
         for (LocalServer node : cluster.dataNodes()) {
@@ -176,7 +176,7 @@ final class UpCommand implements Callable<Integer> {
             }
             return listed;
         } catch (LocalRedisException e) {
-            return Integer.MAX_VALUE; // somebody has killed it already, which is what it is for
+            return Integer.MAX_VALUE; // the user has already killed this node, which is allowed
         }
     }
 

@@ -9,11 +9,11 @@ import java.util.StringJoiner;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What somebody wants to know of servers that have just been started: how to connect, and whom to kill. Also its JSON.
+ * The addresses and process ids of the servers that {@code up} has started, as text and as JSON.
  *
- * @param uri where clients connect, passwords included: its purpose is to be pasted
+ * @param uri where clients connect; it includes passwords, so that a user can paste it
  * @param maskedUri the same without passwords
- * @param server what runs
+ * @param server the server's product and version
  * @param folder where the servers have their files
  * @param caFile the certificate that clients have to trust; null without TLS
  */
@@ -66,7 +66,7 @@ record UpFacts(
                         .toList());
     }
 
-    /** The URI alone on the first line, so that {@code head -1} is enough for a script. */
+    /** Prints the URI alone on the first line, so that {@code head -1} is enough for a script. */
     void print(Output output) {
         output.line(uri);
         output.line("");
@@ -82,9 +82,9 @@ record UpFacts(
             output.line("              " + primary + "   (the primary, until a failover)");
             output.line("  Python      " + python());
         }
-        String pasted = uri.equals(maskedUri) ? uri : "<the first line>"; // where passwords stand nowhere else
+        String pasted = uri.equals(maskedUri) ? uri : "<the first line>"; // print passwords only once
         output.line("  Java        Lockstep.connect(\"" + pasted + "\")");
-        output.line("  status      " + Main.commandName() + " status --watch '" + pasted + "'");
+        output.line("  status      " + Output.commandName() + " status --watch '" + pasted + "'");
         output.line("");
         Table table = new Table("SERVER", "ROLE", "OF", "ADDRESS", ">PID");
         for (List<Server> servers : List.of(dataNodes, sentinels)) {
@@ -124,7 +124,7 @@ record UpFacts(
                 + (caFile == null ? ")" : ", ssl=True, ssl_ca_certs=\"" + caFile + "\")");
     }
 
-    /** As redis-py's own documentation has it. */
+    /** Follows the example in redis-py's documentation. */
     private String python() {
         StringJoiner addresses = new StringJoiner(", ", "Sentinel([", "]");
         sentinels.forEach(sentinel -> addresses.add("(\"" + sentinel.host() + "\", " + sentinel.port() + ")"));

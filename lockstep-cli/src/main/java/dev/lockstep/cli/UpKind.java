@@ -24,19 +24,19 @@ enum UpKind {
     private static final int USUAL_SHARDS = 3;
     private static final int USUAL_REPLICAS_OF_A_SHARD = 1;
 
-    /** How many of what are to be started; null where nothing was said, meaning what is usual. */
+    /** The numbers of servers to start; null means the default. */
     record Size(
             @Nullable Integer shards,
             @Nullable Integer replicas,
             @Nullable Integer sentinels) {}
 
-    /** What to start. The usual ports are taken if all of them are free. */
+    /** Plans the deployment. It uses the default ports if all of them are free. */
     LocalRedis plan(Size size, @Nullable Integer port, Output output) {
         refuseWhatDoesNotGoWithIt(size);
         LocalRedis plan = switch (this) {
             case STANDALONE -> LocalRedis.standalone();
             case SENTINEL -> LocalRedis.sentinel();
-            // CLUSTER SLOTS lists a replica once it has an offset, and where nobody writes it gets that with a ping
+            // CLUSTER SLOTS lists a replica once it has an offset. Without writes, only a ping gives it one.
             case CLUSTER -> LocalRedis.cluster().config("repl-ping-replica-period", "1");
         };
         if (size.replicas() != null) {
@@ -98,7 +98,7 @@ enum UpKind {
         };
     }
 
-    /** How many ports follow each other. */
+    /** How many consecutive ports the deployment needs. */
     private int ports(Size size) {
         return switch (this) {
             case STANDALONE -> 1;
@@ -120,7 +120,6 @@ enum UpKind {
         }
     }
 
-    /** Reads the name of a kind. */
     static final class Converter implements ITypeConverter<UpKind> {
         @Override
         public UpKind convert(String text) {

@@ -12,7 +12,7 @@ import picocli.CommandLine.Option;
 /** {@code lockstep verify}: whether two deployments hold the same keys. */
 @Command(
         name = "verify",
-        versionProvider = Version.class,
+        versionProvider = VersionProvider.class,
         sortOptions = false,
         abbreviateSynopsis = true,
         description = {

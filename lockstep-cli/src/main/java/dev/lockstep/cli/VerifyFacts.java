@@ -8,12 +8,12 @@ import java.util.Locale;
 import java.util.stream.Collectors;
 
 /**
- * What came out of a comparison, for who asked for it. Also its JSON.
+ * The result of a comparison, as text and as JSON.
  *
  * @param verdict EQUAL, DIFFERENT or UNSETTLED
  * @param keys how many keys of the source were compared
- * @param differences keys that differ, as many as were to be named
- * @param unsettledKeys keys that could not be judged, as many as were to be named
+ * @param differences keys that differ, up to the limit of {@code --name}
+ * @param unsettledKeys keys that could not be judged, up to the limit of {@code --name}
  * @param functions what differs between the functions, in words
  * @param doubts why keys may have been overlooked, in words
  * @param noKeyChosen whether patterns were given and no key of either side matches them

@@ -6,7 +6,7 @@ import java.time.Duration;
 import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
-/** Tells on stderr how a comparison goes on: in one line that is kept up to date on a terminal, in one per second elsewhere. */
+/** Prints a comparison's progress on stderr: one line that is rewritten on a terminal, and one line per second elsewhere. */
 final class VerifyProgressLine implements VerifyListener, AutoCloseable {
     private static final String REWRITE = "\r\033[K";
     private static final long MILLIS = 1_000;
@@ -16,7 +16,7 @@ final class VerifyProgressLine implements VerifyListener, AutoCloseable {
     private VerifyProgress.@Nullable Phase phase;
     private int database;
     private Duration since = Duration.ZERO;
-    private long told = -1;
+    private long lastPrintedSecond = -1;
     private boolean shown;
 
     VerifyProgressLine(Output output) {
@@ -34,13 +34,13 @@ final class VerifyProgressLine implements VerifyListener, AutoCloseable {
             output.err().print(REWRITE + text(now, now.elapsed().minus(since)));
             output.err().flush();
             shown = true;
-        } else if (now.elapsed().toSeconds() > told) {
-            told = now.elapsed().toSeconds();
+        } else if (now.elapsed().toSeconds() > lastPrintedSecond) {
+            lastPrintedSecond = now.elapsed().toSeconds();
             output.progress(text(now, now.elapsed().minus(since)));
         }
     }
 
-    /** @param inPhase for how long this phase and database lasts */
+    /** @param inPhase the time spent so far in this phase and database */
     static String text(VerifyProgress now, Duration inPhase) {
         String where = now.database() == 0 ? "" : "database " + now.database() + ": ";
         String what = switch (now.phase()) {
@@ -74,7 +74,7 @@ final class VerifyProgressLine implements VerifyListener, AutoCloseable {
                 left);
     }
 
-    /** Gives the line free for what comes. */
+    /** Clears the progress line. */
     @Override
     public void close() {
         if (shown) {

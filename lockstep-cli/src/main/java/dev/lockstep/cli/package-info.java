@@ -1,9 +1,8 @@
 /**
  * The {@code lockstep} command: reads options, calls one entry point of another module, prints what it returned.
  *
- * <p>Starting point: {@link dev.lockstep.cli.Main}. One class for each command, one {@code Output} for what they print,
- * one {@code ExitCode} for how they end, one {@code Failures} for what they say when they cannot. Only this package knows
- * picocli, and it decides nothing of the deployment itself.
+ * <p>Start at {@link dev.lockstep.cli.Main}. Each command has one class. {@code Output} prints for them, {@code ExitCode} lists how
+ * they end, and {@code Failures} words their errors. Only this package knows picocli, and it makes no decisions about a deployment.
  */
 @NullMarked
 package dev.lockstep.cli;

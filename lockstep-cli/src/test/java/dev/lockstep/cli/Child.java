@@ -49,7 +49,7 @@ final class Child implements AutoCloseable {
         return new Child(builder.start(), err);
     }
 
-    /** Whoever is started in the background by a script ignores Ctrl-C, and so does all that it starts. */
+    /** A process that a script starts in the background ignores Ctrl-C, and so do its children. */
     private static boolean ignoresCtrlC() throws IOException {
         String ignored = Files.readAllLines(Path.of("/proc/self/status")).stream()
                 .filter(line -> line.startsWith("SigIgn:"))

@@ -112,7 +112,7 @@ class ReleasedCommandsTest {
                 .isEmpty();
     }
 
-    /** Whose results are all there, so that no server is started. */
+    /** A campaign that already has all its results, so that no server is started. */
     @Test
     void aCampaignOfAReleasedVersionIsGoneOnWith() throws IOException {
         Path results = Released.FOLDER.resolve("471e93b/results.tsv");

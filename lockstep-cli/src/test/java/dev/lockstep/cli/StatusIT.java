@@ -306,7 +306,7 @@ class StatusIT {
         }
     }
 
-    /** What the callers are told, too. */
+    /** Asserts that the status reports the error that callers get. */
     private static void assertRefuses(String word, LocalDeployment single) {
         assertThatThrownBy(() -> single.primary().command("SET", "foo", "bar")).hasMessageContaining(word);
         Run run = Run.of("status", "--fail-on", "error", single.uri());

@@ -10,7 +10,7 @@ import java.util.List;
 import java.util.stream.Collectors;
 import org.junit.jupiter.api.Test;
 
-/** What is told of a copy's progress. */
+/** The text that shows a copy's progress. */
 class SyncTextTest {
     private static final long MIB = 1 << 20;
 
