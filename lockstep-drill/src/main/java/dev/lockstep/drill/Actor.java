@@ -1,18 +1,17 @@
 package dev.lockstep.drill;
 
 /**
- * One thread of the workload and on whose behalf it calls.
+ * One thread of the workload, and the session in which it calls.
  *
  * @param thread its number, from 0
- * @param session whose reads and writes its calls belong to: {@link #SHARED}, or a number of its own
+ * @param session {@link #SHARED}, or the number of its own session
  * @param boundNanos how old its bounded reads may be; 0 if it makes none
  */
 record Actor(int thread, int session, long boundNanos) {
 
-    /** The session of the threads that share the views of one client and so the floor of what all of them saw. */
+    /** The session of the threads that share one client's views, and therefore one floor of what they have seen. */
     static final int SHARED = -1;
 
-    /** How the evidence names it. */
     String label() {
         return session == SHARED ? "thread " + thread + " (shared view)" : "session " + session;
     }

@@ -8,11 +8,10 @@ import java.util.Map;
 import java.util.Set;
 
 /**
- * INCR and RPUSH take effect once at most.
+ * Checks that INCR and RPUSH take effect at most once.
  *
- * <p>Lists prove it beyond doubt: an element that was pushed once stands in its list twice. Counters say it sooner: one
- * caller, so an answer can exceed the highest one before it by one, plus one for each call whose outcome the caller was
- * never told and that has not been accounted for yet.
+ * <p>A list gives proof: an element that was pushed once appears twice. A counter shows it sooner. It has one caller, so a reply may
+ * exceed the highest earlier reply by one, plus one for each call with an unknown outcome that is not yet accounted for.
  */
 final class AppliedTwiceChecker implements Checker {
 
@@ -21,7 +20,7 @@ final class AppliedTwiceChecker implements Checker {
         List<Violation> violations = new ArrayList<>();
         Map<Integer, Counted> counters = new HashMap<>();
         long judged = 0;
-        for (Call call : history.calls()) {
+        for (RecordedCall call : history.calls()) {
             if (call.op() == Op.INCREMENT) {
                 judged += call.ok() ? 1 : 0;
                 counters.computeIfAbsent(call.key(), key -> new Counted()).call(call, history.key(call), violations);
@@ -57,7 +56,7 @@ final class AppliedTwiceChecker implements Checker {
     private static long pushed(History history, Key key, long element) {
         return history.calls().stream()
                 .filter(call -> call.op().isAppend() && call.key() == key.id() && call.value() == element)
-                .mapToLong(Call::returned)
+                .mapToLong(RecordedCall::returned)
                 .findFirst()
                 .orElse(0);
     }
@@ -67,7 +66,7 @@ final class AppliedTwiceChecker implements Checker {
         private long unaccounted;
         private long last;
 
-        void call(Call call, Key key, List<Violation> violations) {
+        void call(RecordedCall call, Key key, List<Violation> violations) {
             last = call.returned();
             if (call.outcome().kind() == Outcome.Kind.UNKNOWN) {
                 unaccounted++;
@@ -75,7 +74,8 @@ final class AppliedTwiceChecker implements Checker {
                 account(
                         call.value() - 1,
                         call.returned(),
-                        "INCR of " + key.name() + " answered " + call.value() + " at " + Evidence.at(call.returned()),
+                        "INCR of " + key.name() + " answered " + call.value() + " at "
+                                + EvidenceText.at(call.returned()),
                         violations);
                 highest = Math.max(highest, call.value());
             }
@@ -85,7 +85,7 @@ final class AppliedTwiceChecker implements Checker {
             account(held, last, "After the last call " + key.name() + " held " + held, violations);
         }
 
-        /** Explains a value that stood before a call by calls whose outcome nobody knew; whatever is left was applied twice. */
+        /** Attributes a counter's surplus to calls with an unknown outcome. Any remaining surplus was applied twice. */
         private void account(long stood, long at, String seen, List<Violation> violations) {
             long surplus = stood - highest;
             if (surplus <= 0) {

@@ -17,16 +17,16 @@ import org.jspecify.annotations.Nullable;
 /**
  * Finds where a cache and its database disagreed. Pure functions of a history.
  *
- * <p>They accuse only where every possible course of events would be a broken promise: a commit counts from when it had returned,
- * or the cache had been told of it; a value may be seen from when its commit had begun. Where the cache is told, a failover may lose
- * that, and then the writer's process says it again: until it has, others may read what was there before.
+ * <p>They report a violation only if every possible course of events breaks a promise. A commit must be visible from when it returned,
+ * or from when the writer notified the cache. A value may be visible from when its commit began. A failover may lose a notification.
+ * The writer's process then repeats it, and until then other processes may read the older value.
  */
 final class CacheChecker {
     /**
-     * A time in which a failover may have lost what the cache was told, and nobody may have said it again yet.
+     * A period in which a failover may have lost a notification that the writer has not repeated yet.
      *
-     * @param from what was told before is not lost
-     * @param to from here on all has been said again
+     * @param from earlier notifications are not lost
+     * @param to by this time, all lost notifications have been repeated
      */
     record Lapse(long from, long to) {}
 
@@ -34,7 +34,7 @@ final class CacheChecker {
     private final Promise promise;
     private final List<Lapse> lapses;
 
-    /** For each row, from which moment on it must be seen that it had which version. */
+    /** For each row, the time from which each version must be visible. */
     private final Map<Integer, TreeMap<Long, Commit>> floors = new HashMap<>();
 
     private CacheChecker(CacheHistory history, Promise promise, List<Lapse> lapses) {
@@ -61,13 +61,13 @@ final class CacheChecker {
         return List.of(checker.oldReads(), checker.leftOld(), checker.neverCommitted());
     }
 
-    /** The newest version that a read must see which begins then; null if any will do. */
+    /** The newest version that a read must see if it begins at this moment; null if any will do. */
     private @Nullable Commit floor(int row, long moment) {
         Map.Entry<Long, Commit> last = floors.getOrDefault(row, new TreeMap<>()).lowerEntry(moment);
         return last == null ? null : last.getValue();
     }
 
-    /** Until when all that had happened must be seen by a read that begins at this moment. */
+    /** The time up to which a read that begins at this moment must see all commits. */
     private long owed(long invoked) {
         long moment = invoked;
         for (Lapse lapse : lapses) {
@@ -84,12 +84,12 @@ final class CacheChecker {
             Commit missed = floor(read.row(), owed(read.invoked()));
             if (missed != null
                     && !read.fromReplica()
-                    && !read.seen().equals(Version.NONE)
+                    && !read.seen().equals(RowVersion.NONE)
                     && read.seen().number() < missed.made().number()) {
                 found.add(new Occurrence(
                         read.returned(),
-                        "Row " + read.row() + ": a read from " + Evidence.at(read.invoked()) + " to "
-                                + Evidence.at(read.returned()) + " got " + read.seen() + "; " + missed.made() + " "
+                        "Row " + read.row() + ": a read from " + EvidenceText.at(read.invoked()) + " to "
+                                + EvidenceText.at(read.returned()) + " got " + read.seen() + "; " + missed.made() + " "
                                 + since(missed)));
             }
         }
@@ -97,18 +97,18 @@ final class CacheChecker {
     }
 
     private String since(Commit commit) {
-        return "had been committed at " + Evidence.at(commit.ended())
-                + (promise == Promise.SINCE_TOLD ? ", and the cache told at " + Evidence.at(commit.told()) : "");
+        return "had been committed at " + EvidenceText.at(commit.ended())
+                + (promise == Promise.SINCE_TOLD ? ", and the cache told at " + EvidenceText.at(commit.told()) : "");
     }
 
     private Finding leftOld() {
         List<Occurrence> found = new ArrayList<>();
         history.rest().forEach((row, rest) -> {
             Commit last = floor(row, CacheHistory.NEVER);
-            // The database knows best what was committed, but not what the cache was told of.
-            Version due = promise == Promise.SINCE_COMMIT || last == null ? rest.stored() : last.made();
+            // The database knows what was committed, but not which notifications the cache got.
+            RowVersion due = promise == Promise.SINCE_COMMIT || last == null ? rest.stored() : last.made();
             boolean owed = promise == Promise.SINCE_COMMIT || last != null;
-            if (owed && !rest.cached().equals(Version.NONE) && rest.cached().number() < due.number()) {
+            if (owed && !rest.cached().equals(RowVersion.NONE) && rest.cached().number() < due.number()) {
                 found.add(new Occurrence(
                         CacheHistory.NEVER,
                         "Row " + row + " is " + rest.cached() + " in the cache, and " + rest.stored()
@@ -119,7 +119,7 @@ final class CacheChecker {
     }
 
     private Finding neverCommitted() {
-        Map<Integer, Map<Version, Long>> committed = new HashMap<>();
+        Map<Integer, Map<RowVersion, Long>> committed = new HashMap<>();
         history.commits()
                 .forEach(commit -> committed
                         .computeIfAbsent(commit.row(), row -> new HashMap<>())
@@ -127,16 +127,16 @@ final class CacheChecker {
         List<Occurrence> found = new ArrayList<>();
         for (Read read : history.reads()) {
             Long since = committed.getOrDefault(read.row(), Map.of()).get(read.seen());
-            if (!read.seen().equals(Version.FIRST) && (since == null || since > read.returned())) {
+            if (!read.seen().equals(RowVersion.FIRST) && (since == null || since > read.returned())) {
                 found.add(new Occurrence(
                         read.returned(),
-                        "Row " + read.row() + ": a read got " + read.seen() + " at " + Evidence.at(read.returned())
+                        "Row " + read.row() + ": a read got " + read.seen() + " at " + EvidenceText.at(read.returned())
                                 + ", which " + (since == null ? "nobody ever committed" : "was committed later")));
             }
         }
         for (Map.Entry<Integer, AtRest> rest : history.rest().entrySet()) {
-            Version cached = rest.getValue().cached();
-            if (!cached.equals(Version.FIRST)
+            RowVersion cached = rest.getValue().cached();
+            if (!cached.equals(RowVersion.FIRST)
                     && !committed.getOrDefault(rest.getKey(), Map.of()).containsKey(cached)) {
                 found.add(new Occurrence(
                         CacheHistory.NEVER,

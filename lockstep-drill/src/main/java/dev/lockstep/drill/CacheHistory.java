@@ -6,9 +6,9 @@ import java.util.Map;
 /**
  * All that happened to one cache and its rows. Times are nanoseconds since the first call.
  *
- * @param rest what each row said when everybody had been quiet for a moment; without those that could not be read
+ * @param rest each row's value after all threads had been idle for a moment; without rows that could not be read
  * @param parts how long the cache held up each transaction
- * @param samples how many reads there were until when, and how many of them Redis answered
+ * @param samples the running totals of reads and of hits in Redis
  */
 record CacheHistory(
         List<Read> reads,
@@ -18,7 +18,7 @@ record CacheHistory(
         List<Part> parts,
         List<Sample> samples) {
 
-    /** That it never came to this. */
+    /** The time of an event that never happened. */
     static final long NEVER = Long.MAX_VALUE;
 
     /**
@@ -26,18 +26,18 @@ record CacheHistory(
      *
      * @param fromReplica whether this very call loaded it from a replica of the database
      */
-    record Read(int row, Version seen, long invoked, long returned, boolean fromReplica) {}
+    record Read(int row, RowVersion seen, long invoked, long returned, boolean fromReplica) {}
 
     /**
      * A new version of one row.
      *
-     * @param ended when the commit had returned; {@link #NEVER} if nobody knows whether it did
-     * @param told when the cache had been told of it; {@link #NEVER} if its writer died before
+     * @param ended when the commit returned; {@link #NEVER} if its outcome is unknown
+     * @param told when the writer had notified the cache; {@link #NEVER} if the writer died first
      */
-    record Commit(int row, Version made, long invoked, long ended, long told) {}
+    record Commit(int row, RowVersion made, long invoked, long ended, long told) {}
 
-    /** What the cache said at the end, and the database. */
-    record AtRest(Version cached, Version stored) {}
+    /** A row's final value in the cache and in the database. */
+    record AtRest(RowVersion cached, RowVersion stored) {}
 
     /** A call that ended with an exception. */
     record Failure(long at, String what, boolean isRead) {}
@@ -45,7 +45,7 @@ record CacheHistory(
     /** How long the cache held up a transaction. */
     record Part(long from, long nanos) {}
 
-    /** What was counted until a moment. */
+    /** The running totals at one moment. */
     record Sample(long at, long reads, long hits) {}
 
     CacheHistory {

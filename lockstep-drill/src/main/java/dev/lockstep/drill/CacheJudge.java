@@ -17,30 +17,30 @@ import org.jspecify.annotations.Nullable;
 
 /** Turns the history of a cache into a verdict and figures. A pure function. */
 final class CacheJudge {
-    /** More failed calls than one in so many, and it may have kept its promise by refusing. */
+    /** If more than one in this many calls fails, the cache may have kept its promise by refusing calls. */
     private static final int SERVED_PER_FAILED = 100;
 
-    /** A cache that answers less than this of all reads keeps its promise by doing nothing. */
+    /** A cache with a lower hit rate may keep its promise by caching nothing. */
     private static final double LEAST_HITS = 0.2;
 
-    /** What the readers ask for in the shortest fault, a tenth of a second. */
+    /** The number of reads during the shortest fault, which lasts a tenth of a second. */
     private static final int READS_PER_FAULT = 20;
 
-    /** Of fewer reads no share is told. */
+    /** Fewer reads give no meaningful hit rate. */
     private static final int FEWEST_READS = 100;
 
-    /** How far replicas are behind at most while nothing is wrong, and how soon a process repeats what a failover has lost. */
+    /** The most that healthy replicas lag, and the time within which a process repeats a notification that a failover lost. */
     private static final long MOMENT = 2_000_000_000;
 
     /**
-     * What happened around the caches.
+     * The faults and failovers under which the caches ran.
      *
-     * @param calmNanos since when there was no fault any more
-     * @param changes when another node became primary, or the same one in another history
-     * @param problem why not every fault could be done, or the servers were not whole at the end; null if all went well
+     * @param calmNanos when the last fault was over
+     * @param changes when another node became primary, or the same node began another history
+     * @param problem why a fault could not be injected, or the servers did not recover; null if all went well
      * @param outages the faults of the database
      */
-    record Surroundings(
+    record Conditions(
             List<FaultWindow> faults,
             long calmNanos,
             long lengthNanos,
@@ -53,7 +53,7 @@ final class CacheJudge {
             return outages.stream().anyMatch(outage -> outage.fromNanos() <= moment && moment <= outage.dueNanos());
         }
 
-        /** From what begins to go wrong before a change of primary until soon after it. */
+        /** For each change of primary, the period from the start of its fault until shortly after the change. */
         List<Lapse> lapses() {
             return changes.stream()
                     .map(change -> new Lapse(
@@ -81,26 +81,26 @@ final class CacheJudge {
 
     private CacheJudge() {}
 
-    static CacheResult judge(CachedSubject subject, CacheHistory history, Surroundings surroundings) {
-        List<Lapse> lapses = surroundings.lapses();
+    static CacheResult judge(CachedSubject subject, CacheHistory history, Conditions conditions) {
+        List<Lapse> lapses = conditions.lapses();
         List<Finding> findings = CacheChecker.check(history, subject.promise(), lapses);
         int old = CacheChecker.check(history, Promise.SINCE_COMMIT, lapses)
                         .get(0)
                         .found()
                         .size()
                 - findings.get(0).found().size();
-        CacheResult.Figures figures = figures(history, surroundings, old);
+        CacheResult.Figures figures = figures(history, conditions, old);
         return new CacheResult(
                 subject.name(),
                 subject.isControl(),
                 subject.settings(),
-                verdict(subject.name(), history, findings, figures, surroundings),
+                verdict(subject.name(), history, findings, figures, conditions),
                 findings,
                 figures,
-                throughput(history, findings, surroundings.lengthNanos()));
+                throughput(history, findings, conditions.lengthNanos()));
     }
 
-    private static CacheResult.Figures figures(CacheHistory history, Surroundings surroundings, long allowed) {
+    private static CacheResult.Figures figures(CacheHistory history, Conditions conditions, long allowed) {
         Map<String, Long> failures = new TreeMap<>();
         history.failures().forEach(failure -> failures.merge(failure.what(), 1L, Long::sum));
         long transactions = history.commits().stream()
@@ -109,22 +109,22 @@ final class CacheJudge {
                 .count();
         return new CacheResult.Figures(
                 history.reads().size(),
-                hits(history.samples(), surroundings, false),
-                hits(history.samples(), surroundings, true),
+                hits(history.samples(), conditions, false),
+                hits(history.samples(), conditions, true),
                 transactions,
                 failures,
                 allowed,
-                part(history.parts(), surroundings),
+                part(history.parts(), conditions),
                 history.reads().stream().filter(CacheHistory.Read::fromReplica).count());
     }
 
-    private static double hits(List<Sample> samples, Surroundings surroundings, boolean onlyCalm) {
+    private static double hits(List<Sample> samples, Conditions conditions, boolean onlyCalm) {
         long reads = 0;
         long hits = 0;
         for (int i = 1; i < samples.size(); i++) {
             Sample before = samples.get(i - 1);
             Sample now = samples.get(i);
-            if (!onlyCalm || surroundings.isCalm(before.at())) {
+            if (!onlyCalm || conditions.isCalm(before.at())) {
                 reads += now.reads() - before.reads();
                 hits += now.hits() - before.hits();
             }
@@ -132,9 +132,9 @@ final class CacheJudge {
         return reads < FEWEST_READS ? -1 : Math.min(1, (double) hits / reads);
     }
 
-    private static CacheResult.Part part(List<Part> parts, Surroundings surroundings) {
+    private static CacheResult.Part part(List<Part> parts, Conditions conditions) {
         long[] calm = parts.stream()
-                .filter(part -> surroundings.isCalm(part.from()))
+                .filter(part -> conditions.isCalm(part.from()))
                 .mapToLong(Part::nanos)
                 .sorted()
                 .toArray();
@@ -149,21 +149,21 @@ final class CacheJudge {
             CacheHistory history,
             List<Finding> findings,
             CacheResult.Figures figures,
-            Surroundings surroundings) {
+            Conditions conditions) {
         List<String> broken = findings.stream()
                 .filter(finding -> !finding.found().isEmpty())
                 .map(finding -> finding.what().title() + ": "
                         + VerdictTable.number(finding.found().size()) + " of " + VerdictTable.number(finding.judged())
                         + " judged")
                 .collect(Collectors.toCollection(ArrayList::new));
-        for (DatabaseOutage outage : surroundings.outages()) {
+        for (DatabaseOutage outage : conditions.outages()) {
             if (outage.isLate(name)) {
                 broken.add(outage.title() + ": writers were back "
                         + outage.after(outage.backNanos().getOrDefault(name, 0L)) + ", expected "
                         + outage.after(outage.dueNanos()) + " at the latest");
             }
-            long refused = refusedAfter(outage, history, surroundings);
-            // A connection that has lain idle since the fault may still fail, but only once.
+            long refused = refusedAfter(outage, history, conditions);
+            // A connection that has been idle since the fault may still fail, but only once.
             if (refused > DatabaseWorkload.PROCESSES * DatabaseWorkload.CONNECTIONS) {
                 broken.add(outage.title() + ": " + refused + " transactions failed after writers had to be back");
             }
@@ -172,13 +172,13 @@ final class CacheJudge {
             return new Verdict(Verdict.Kind.INVALID, broken);
         }
         List<String> unseen = new ArrayList<>();
-        if (surroundings.problem() != null) {
-            unseen.add(surroundings.problem());
+        if (conditions.problem() != null) {
+            unseen.add(conditions.problem());
         }
-        if (surroundings.failovers() == 0) {
+        if (conditions.failovers() == 0) {
             unseen.add("No failover happened, so that nothing could come back that was deleted");
         }
-        for (FaultWindow fault : surroundings.faults()) {
+        for (FaultWindow fault : conditions.faults()) {
             long within = history.reads().stream()
                     .filter(read -> read.invoked() < fault.settledNanos() && read.returned() > fault.fromNanos())
                     .count();
@@ -187,7 +187,7 @@ final class CacheJudge {
                         + " are needed");
             }
         }
-        for (DatabaseOutage outage : surroundings.outages()) {
+        for (DatabaseOutage outage : conditions.outages()) {
             if (outage.dueNanos() == DatabaseOutage.NEVER) {
                 unseen.add("The writers without a cache were not back in time to compare: " + outage.title());
             }
@@ -196,7 +196,7 @@ final class CacheJudge {
             unseen.add("Nothing was committed");
         }
         long failed = history.failures().stream()
-                .filter(failure -> !surroundings.isOutage(failure.at()))
+                .filter(failure -> !conditions.isOutage(failure.at()))
                 .count();
         long calls = history.reads().size() + figures.commits() + failed;
         if (failed * SERVED_PER_FAILED > calls) {
@@ -214,12 +214,12 @@ final class CacheJudge {
         return new Verdict(unseen.isEmpty() ? Verdict.Kind.VALID : Verdict.Kind.UNKNOWN, unseen);
     }
 
-    private static long refusedAfter(DatabaseOutage outage, CacheHistory history, Surroundings surroundings) {
-        long next = surroundings.outages().stream()
+    private static long refusedAfter(DatabaseOutage outage, CacheHistory history, Conditions conditions) {
+        long next = conditions.outages().stream()
                 .mapToLong(DatabaseOutage::fromNanos)
                 .filter(from -> from > outage.fromNanos())
                 .min()
-                .orElse(surroundings.lengthNanos());
+                .orElse(conditions.lengthNanos());
         return history.failures().stream()
                 .filter(failure -> !failure.isRead() && outage.dueNanos() < failure.at() && failure.at() < next)
                 .count();

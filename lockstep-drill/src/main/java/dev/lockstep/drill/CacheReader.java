@@ -7,16 +7,16 @@ import java.util.List;
 import java.util.Map;
 import java.util.function.LongSupplier;
 
-/** Reads rows through a cache, and keeps what it was told. Used by one thread. */
-final class CacheReader implements CacheCrowd.Member {
+/** Reads rows through a cache, and records the results. Used by one thread. */
+final class CacheReader implements CacheRun.Member {
     private final Caching caching;
     private final DatabaseWorkload workload;
-    private final CacheCrowd.Tally tally;
+    private final CacheRun.Tally tally;
     private final LongSupplier clock;
     private final List<Read> reads = new ArrayList<>();
     private final List<Failure> failures = new ArrayList<>();
 
-    CacheReader(Caching caching, DatabaseWorkload workload, CacheCrowd.Tally tally, LongSupplier clock) {
+    CacheReader(Caching caching, DatabaseWorkload workload, CacheRun.Tally tally, LongSupplier clock) {
         this.caching = caching;
         this.workload = workload;
         this.tally = tally;
@@ -26,30 +26,30 @@ final class CacheReader implements CacheCrowd.Member {
     @Override
     public void act() {
         List<Integer> rows = workload.rowsToRead();
-        Map<Integer, Version> replica = ItemLoader.watch();
+        Map<Integer, RowVersion> replica = ItemLoader.watch();
         long invoked = clock.getAsLong();
         try {
             if (rows.size() == 1) {
                 String value = caching.get(rows.get(0));
-                keep(rows.get(0), Version.parse(value), invoked, clock.getAsLong(), replica);
+                keep(rows.get(0), RowVersion.parse(value), invoked, clock.getAsLong(), replica);
             } else {
                 Map<Integer, String> values = caching.getAll(rows);
                 long returned = clock.getAsLong();
-                rows.forEach(row -> keep(row, Version.parse(values.get(row)), invoked, returned, replica));
+                rows.forEach(row -> keep(row, RowVersion.parse(values.get(row)), invoked, returned, replica));
             }
             tally.reads().add(rows.size());
             tally.calls().increment();
         } catch (Exception e) {
-            failures.add(new Failure(clock.getAsLong(), CacheCrowd.reason(e), true));
+            failures.add(new Failure(clock.getAsLong(), CacheRun.reason(e), true));
             tally.failed().increment();
         }
     }
 
-    private void keep(int row, Version seen, long invoked, long returned, Map<Integer, Version> replica) {
+    private void keep(int row, RowVersion seen, long invoked, long returned, Map<Integer, RowVersion> replica) {
         reads.add(new Read(row, seen, invoked, returned, seen.equals(replica.get(row))));
     }
 
-    /** To be read after its thread has ended. */
+    /** Read this only after the reader's thread has ended. */
     List<Read> reads() {
         return reads;
     }

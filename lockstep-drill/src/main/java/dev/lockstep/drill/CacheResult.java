@@ -7,8 +7,8 @@ import java.util.Map;
  * What a drill found out about one way to keep a cache.
  *
  * @param name such as {@code never older}
- * @param isControl whether it is there for comparison
- * @param settings how it is kept, one line each
+ * @param isControl whether the cache runs only for comparison
+ * @param settings the cache's settings, one line each
  * @param findings one for each {@link Disagreement}, in their order
  */
 public record CacheResult(
@@ -24,10 +24,10 @@ public record CacheResult(
      * What was measured, whatever the verdict.
      *
      * @param reads rows that were read
-     * @param hits how many of them Redis answered, from 0 to 1
+     * @param hits the share of those that Redis answered, from 0 to 1
      * @param calmHits the same outside of faults; -1 if there were hardly any reads
      * @param commits transactions that were committed
-     * @param failures calls that ended with an exception, by what the caller was told
+     * @param failures calls that ended with an exception, by their reason
      * @param allowed reads that got an older value than was committed before them, as the promise allows
      * @param part how long the cache held up a transaction
      * @param fromReplica reads whose own load a replica of the database answered; they may be old, as without a cache
@@ -65,8 +65,8 @@ public record CacheResult(
     }
 
     /**
-     * How long a cache held up transactions, in nanoseconds: what it does before the commit, and after it. Neither the commit nor
-     * waits for locks of the application's rows are in it.
+     * How long a cache held up transactions, in nanoseconds: its work before and after the commit. This excludes the commit itself,
+     * and waits for locks on the application's rows.
      *
      * @param median outside of faults, as {@code p99}; -1 if there was none
      * @param longest at any time
@@ -78,7 +78,7 @@ public record CacheResult(
         findings = List.copyOf(findings);
     }
 
-    /** All that was found against its promise. */
+    /** The number of violations of the cache's promise. */
     public long violations() {
         return findings.stream().mapToLong(finding -> finding.found().size()).sum();
     }

@@ -16,23 +16,22 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
-/** Changes rows behind a cache in transactions, some of which end badly, and keeps what was committed. Used by one thread. */
-final class CacheWriter implements CacheCrowd.Member {
+/** Changes rows behind a cache in transactions, some of which fail on purpose, and records the commits. Used by one thread. */
+final class CacheWriter implements CacheRun.Member {
     private static final long RETRY_MILLIS = 100;
 
+    private final Caching caching;
+    private final HikariDataSource pool;
     /**
-     * The process in which it runs.
-     *
-     * @param evicts whether it takes a connection out of the pool after a failure. Lockstep must see to that itself. Other writers
-     *     would never get away from a demoted primary, and any cache would look good beside them
+     * Whether this writer evicts a connection from the pool after a failure. Lockstep must do that itself. Without it, other writers
+     * would never leave a demoted primary, and any cache would look good beside them.
      */
-    record Host(Caching caching, HikariDataSource pool, boolean evicts) {}
+    private final boolean evicts;
 
-    private final Host host;
     private final BooleanSupplier stopped;
     private final Items items;
     private final DatabaseWorkload workload;
-    private final CacheCrowd.Tally tally;
+    private final CacheRun.Tally tally;
     private final LongSupplier clock;
     private final List<Commit> commits = new ArrayList<>();
     private final List<Part> parts = new ArrayList<>();
@@ -40,13 +39,17 @@ final class CacheWriter implements CacheCrowd.Member {
     private final List<Span> transactions = new ArrayList<>();
 
     CacheWriter(
-            Host host,
+            Caching caching,
+            HikariDataSource pool,
+            boolean evicts,
             Items items,
             DatabaseWorkload workload,
-            CacheCrowd.Tally tally,
+            CacheRun.Tally tally,
             LongSupplier clock,
             BooleanSupplier stopped) {
-        this.host = host;
+        this.caching = caching;
+        this.pool = pool;
+        this.evicts = evicts;
         this.stopped = stopped;
         this.items = items;
         this.workload = workload;
@@ -72,9 +75,9 @@ final class CacheWriter implements CacheCrowd.Member {
         }
     }
 
-    /** Whether it went as planned. */
+    /** Returns whether the transaction went as planned. */
     private boolean attempt(Transaction plan) {
-        try (Connection own = host.pool().getConnection()) {
+        try (Connection own = pool.getConnection()) {
             try {
                 own.setAutoCommit(false);
                 if (transact(own, plan)) {
@@ -82,25 +85,25 @@ final class CacheWriter implements CacheCrowd.Member {
                 }
                 return true;
             } catch (SQLException e) {
-                if (host.evicts()) {
+                if (evicts) {
                     abandon(own);
                 }
                 throw e;
             }
         } catch (Exception e) {
-            failures.add(new Failure(clock.getAsLong(), CacheCrowd.reason(e), false));
+            failures.add(new Failure(clock.getAsLong(), CacheRun.reason(e), false));
             tally.failed().increment();
             return false;
         }
     }
 
-    /** Whether it was committed. */
+    /** Returns whether the transaction was committed. */
     private boolean transact(Connection own, Transaction plan) throws Exception {
         long writer = tally.transactions().incrementAndGet();
-        Map<Integer, Version> made = items.change(own, plan.changed().rows(), writer);
+        Map<Integer, RowVersion> made = items.change(own, plan.changed().rows(), writer);
         TimeUnit.MILLISECONDS.sleep(plan.workMillis());
         long from = clock.getAsLong();
-        host.caching().beforeCommit(own, plan.changed());
+        caching.beforeCommit(own, plan.changed());
         long held = clock.getAsLong() - from;
         TimeUnit.MILLISECONDS.sleep(plan.commitMillis());
         if (plan.end() == End.LOST) {
@@ -115,34 +118,34 @@ final class CacheWriter implements CacheCrowd.Member {
             ended = clock.getAsLong();
             if (plan.end() == End.DONE) {
                 own.close();
-                host.caching().afterCommit(plan.changed());
+                caching.afterCommit(plan.changed());
                 told = clock.getAsLong();
                 parts.add(new Part(from, held + told - ended));
             }
         } finally {
-            for (Map.Entry<Integer, Version> one : made.entrySet()) {
+            for (Map.Entry<Integer, RowVersion> one : made.entrySet()) {
                 commits.add(new Commit(one.getKey(), one.getValue(), invoked, ended, told));
             }
         }
         return true;
     }
 
-    /** As if the process were gone: the database notices, and rolls back. */
+    /** Drops the connection as if the process had died. The database notices and rolls back. */
     private void abandon(Connection own) {
         try (own) {
             own.abort(Runnable::run);
-            host.pool().evictConnection(own);
+            pool.evictConnection(own);
         } catch (SQLException e) {
             // The pool cannot roll back on a connection that is gone.
         }
     }
 
-    /** To be read after its thread has ended. */
+    /** Read this only after the writer's thread has ended. */
     RecoveryChecker.Work work() {
         return new RecoveryChecker.Work(transactions);
     }
 
-    /** To be read after its thread has ended. */
+    /** Read this only after the writer's thread has ended. */
     List<Commit> commits() {
         return commits;
     }

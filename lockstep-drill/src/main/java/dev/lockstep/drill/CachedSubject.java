@@ -4,20 +4,20 @@ import dev.lockstep.readthrough.Agreement;
 import java.util.List;
 
 /**
- * A cache that is drilled.
+ * A cache under test.
  *
- * @param promise by which it is judged
- * @param isControl whether it is there for comparison, so that its verdict is not the drill's
- * @param settings how it is kept, one line each
+ * @param promise what the judge expects of it
+ * @param isControl whether it runs only for comparison, so that its verdict does not count for the drill
+ * @param settings its settings, one line each
  */
 record CachedSubject(
         String name, Promise promise, boolean isControl, List<String> settings, Caching.Connector connector) {
 
     /** From when on a read must see a commit. */
     enum Promise {
-        /** From the moment when it has returned. */
+        /** From when the commit has returned. */
         SINCE_COMMIT,
-        /** From the moment when the cache has been told of it. */
+        /** From when the writer has notified the cache. */
         SINCE_TOLD;
 
         long since(CacheHistory.Commit commit) {
@@ -30,9 +30,9 @@ record CachedSubject(
     static final String EVICT = "evict after commit";
     static final String DELETE_TWICE = "delayed double delete";
 
-    /** Writers alone, with which those of the caches are compared. */
+    /** Writers without a cache, which are the baseline for the writers of the caches. */
     static final CachedSubject NONE =
-            new CachedSubject("no cache", Promise.SINCE_COMMIT, true, List.of(), place -> new NoCaching());
+            new CachedSubject("no cache", Promise.SINCE_COMMIT, true, List.of(), setup -> new NoCaching());
 
     /** Both levels of Lockstep, and both controls. */
     static List<CachedSubject> all() {
@@ -42,13 +42,13 @@ record CachedSubject(
                         Promise.SINCE_COMMIT,
                         false,
                         List.of("changing(…) before the commit", spec(Agreement.NEVER_OLDER)),
-                        place -> LockstepCaching.connect(place, Agreement.NEVER_OLDER)),
+                        setup -> LockstepCaching.connect(setup, Agreement.NEVER_OLDER)),
                 new CachedSubject(
                         SOON_EQUAL,
                         Promise.SINCE_TOLD,
                         false,
                         List.of("changed(…) after the commit", spec(Agreement.SOON_EQUAL)),
-                        place -> LockstepCaching.connect(place, Agreement.SOON_EQUAL)),
+                        setup -> LockstepCaching.connect(setup, Agreement.SOON_EQUAL)),
                 new CachedSubject(
                         EVICT,
                         Promise.SINCE_COMMIT,
@@ -57,7 +57,7 @@ record CachedSubject(
                                 "GET, else load and SETEX",
                                 "DEL after the commit, repeated until it was answered",
                                 lettuce()),
-                        place -> new UsualCaching(place, false)),
+                        setup -> new UsualCaching(setup, false)),
                 new CachedSubject(
                         DELETE_TWICE,
                         Promise.SINCE_COMMIT,
@@ -67,7 +67,7 @@ record CachedSubject(
                                 "DEL before the commit, after it, and again " + UsualCaching.SECOND_DELETION_MILLIS
                                         + " ms later, each repeated until it was answered",
                                 lettuce()),
-                        place -> new UsualCaching(place, true)));
+                        setup -> new UsualCaching(setup, true)));
     }
 
     private static String spec(Agreement agreement) {
@@ -78,7 +78,7 @@ record CachedSubject(
         return "plain Lettuce, timeout " + DrillSettings.text(UsualCaching.TIMEOUT);
     }
 
-    /** The beginning of its keys. */
+    /** The prefix of the cache's keys. */
     String prefix() {
         return name.replace(' ', '-');
     }

@@ -11,15 +11,15 @@ import org.jspecify.annotations.Nullable;
 interface Caching extends AutoCloseable {
 
     /**
-     * What a process has.
+     * What one application process is configured with.
      *
      * @param redis the URI of the servers
-     * @param name begins the keys of the cache
+     * @param name the prefix of the cache's keys
      * @param pool for loads and transactions
-     * @param database a new connection each time
+     * @param database opens a new connection each time
      * @param older the release of Lockstep that it runs; null for this one
      */
-    record Place(
+    record ProcessSetup(
             String redis,
             String name,
             DataSource pool,
@@ -27,19 +27,19 @@ interface Caching extends AutoCloseable {
             Loader<Integer, String> loader,
             @Nullable OlderRelease older) {}
 
-    /** Begins a process. */
+    /** Starts a process. */
     interface Connector {
-        Caching connect(Place place) throws Exception;
+        Caching connect(ProcessSetup setup) throws Exception;
     }
 
     /**
      * What a transaction changes.
      *
-     * @param all whether the whole cache is to be cleared, as if nobody knew which rows
+     * @param all whether the whole cache is to be cleared, as if the changed rows were unknown
      */
     record Changed(List<Integer> rows, boolean all) {
 
-        /** The rows to evict by those who can evict rows only. */
+        /** The rows to evict for a cache that can only evict single rows. */
         List<Integer> evicted() {
             return all ? Items.ALL : rows;
         }
@@ -50,10 +50,10 @@ interface Caching extends AutoCloseable {
 
     Map<Integer, String> getAll(List<Integer> rows) throws Exception;
 
-    /** The last thing before a commit. */
+    /** Runs just before a commit. */
     void beforeCommit(Connection transaction, Changed changed) throws Exception;
 
-    /** The first thing after it. */
+    /** Runs just after a commit. */
     void afterCommit(Changed changed) throws Exception;
 
     /** How many rows were answered from Redis until now. */

@@ -1,5 +1,6 @@
 package dev.lockstep.drill;
 
+import dev.lockstep.topology.internal.Causes;
 import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
@@ -13,18 +14,18 @@ import java.util.stream.IntStream;
 /**
  * Drills of consecutive seeds, one after another, each with its report in one folder, and a summary.
  *
- * <p>What was done is kept in the folder: the same campaign, begun again, goes on where it stopped. A drill that cannot be
- * run to its end counts as UNKNOWN; the others go on. Not thread-safe.
+ * <p>The folder keeps the results, so a restarted campaign continues where it stopped. A drill that cannot run to its end counts as
+ * UNKNOWN, and the others still run. Not thread-safe.
  */
 public final class Campaign {
 
     /**
-     * What became of one seed.
+     * The result of one seed.
      *
      * @param headline the result in one sentence, or why there is none
-     * @param controls what the other clients met, in sentences; empty if there is no result
-     * @param faults the sorts of faults that were done, in their order, with commas between them
-     * @param command what runs the same drill again
+     * @param controls the results of the controls, in sentences; empty if there is no result
+     * @param faults the kinds of the injected faults in their order, separated by commas
+     * @param command the command line that repeats the drill
      */
     public record Entry(
             long seed, Verdict.Kind verdict, String headline, String controls, String faults, String command) {}
@@ -39,11 +40,7 @@ public final class Campaign {
         Entry run(Path report) throws InterruptedException;
     }
 
-    /**
-     * One drill that is to be run.
-     *
-     * @param command what runs it again
-     */
+    /** A drill that has yet to run, with the command line that repeats it. */
     record Planned(long seed, String command, Task task) {}
 
     private final List<Planned> plan;
@@ -55,7 +52,7 @@ public final class Campaign {
      * @param settings of the first one; the others differ in their seed only, which grows by one
      * @param count how many, from 1
      * @param folder for {@code seed-N.html}, {@code results.tsv} and {@code summary.txt}; made if it is missing
-     * @param listener told of each drill
+     * @param listener receives the progress of each drill
      */
     public Campaign(DrillSettings settings, int count, Path folder, DrillListener listener) {
         this(settings, count, folder, each -> new Drill(each).listener(listener).run());
@@ -66,12 +63,12 @@ public final class Campaign {
         DrillSettings.require(!settings.isStory(), "the default drill has no other seeds; give a seed or a duration");
     }
 
-    /** As {@link #Campaign(DrillSettings, int, Path, DrillListener)}, of drills of copies. */
+    /** As {@link #Campaign(DrillSettings, int, Path, DrillListener)}, for copy drills. */
     public Campaign(CopyDrillSettings settings, int count, Path folder, DrillListener listener) {
         this(count, i -> ofCopies(settings.withSeed(settings.seed() + i), listener), folder);
     }
 
-    /** As {@link #Campaign(DrillSettings, int, Path, DrillListener)}, of drills of caches beside a database. */
+    /** As {@link #Campaign(DrillSettings, int, Path, DrillListener)}, for database drills. */
     public Campaign(DatabaseDrillSettings settings, int count, Path folder, DrillListener listener) {
         this(count, i -> ofCaches(settings.withSeed(settings.seed() + i), listener), folder);
     }
@@ -130,18 +127,18 @@ public final class Campaign {
     }
 
     /**
-     * Runs those whose result is not in the folder yet.
+     * Runs the drills whose results are not in the folder yet.
      *
      * @return the results of all, in the order of seeds
      * @throws IllegalArgumentException if the folder has results of other settings
-     * @throws InterruptedException if the thread is interrupted; what was done until then stands in the folder
+     * @throws InterruptedException if the thread is interrupted; the folder keeps the results so far
      * @throws UncheckedIOException if the folder cannot be read or written
      */
     public List<Entry> run() throws InterruptedException {
         List<Entry> entries = new ArrayList<>();
         try {
             Files.createDirectories(folder);
-            Results results = new Results(folder.resolve("results.tsv"));
+            CampaignResults results = new CampaignResults(folder.resolve("results.tsv"));
             for (Planned each : plan) {
                 Entry entry = results.of(each);
                 if (entry == null) {
@@ -161,7 +158,8 @@ public final class Campaign {
         try {
             return each.task().run(folder.resolve("seed-" + each.seed() + ".html"));
         } catch (RuntimeException e) {
-            if (Thread.interrupted() || isInterruption(e)) {
+            // Code that waits for servers wraps an interrupt in an exception of its own.
+            if (Thread.interrupted() || Causes.find(e, InterruptedException.class) != null) {
                 InterruptedException stopped =
                         new InterruptedException("Stopped during the drill with seed " + each.seed());
                 stopped.initCause(e);
@@ -170,16 +168,6 @@ public final class Campaign {
             String why = String.valueOf(e.getMessage()).replaceAll("\\s+", " ");
             return new Entry(each.seed(), Verdict.Kind.UNKNOWN, "The drill failed: " + why, "", "", each.command());
         }
-    }
-
-    /** Who waits for servers and is interrupted says so in an exception of its own kind. */
-    private static boolean isInterruption(Throwable failure) {
-        for (Throwable cause = failure; cause != null; cause = cause.getCause()) {
-            if (cause instanceof InterruptedException) {
-                return true;
-            }
-        }
-        return false;
     }
 
     /** How many of each verdict, then a line for each seed. */

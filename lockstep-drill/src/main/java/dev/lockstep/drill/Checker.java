@@ -5,14 +5,14 @@ import java.util.List;
 /**
  * One promise, judged over a whole history. A pure function: no clock, no server, no state.
  *
- * <p>A checker accuses only where every possible course of events would be a broken promise; what cannot be decided is
- * not held against the client.
+ * <p>A checker reports a violation only if every possible course of events breaks the promise. It never holds an undecidable case
+ * against the client.
  */
 interface Checker {
 
     List<Finding> check(History history);
 
-    /** Every checker of a drill in which these faults were done. */
+    /** All checkers for a drill with these faults. */
     static List<Checker> all(List<FaultWindow> faults) {
         return List.of(
                 new SessionChecker(),

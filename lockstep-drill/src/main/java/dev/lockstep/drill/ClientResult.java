@@ -6,7 +6,7 @@ import java.util.List;
  * What a drill found out about one client.
  *
  * @param name such as {@code Lockstep}
- * @param settings what of it is not a default, one line each
+ * @param settings the client's settings that are not defaults, one line each
  * @param findings one for each {@link Anomaly}, in their order
  */
 public record ClientResult(

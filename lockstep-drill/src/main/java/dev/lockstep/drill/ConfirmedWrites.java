@@ -7,22 +7,22 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** The acknowledged writes of every register in the order of time, for "what must anyone have seen by then". */
+/** The acknowledged writes of every register in time order, to find what a read at a given time must see. */
 final class ConfirmedWrites {
     private final History history;
     private final LossWindows losses;
-    private final Map<Integer, List<Call>> byKey = new HashMap<>();
+    private final Map<Integer, List<RecordedCall>> byKey = new HashMap<>();
 
     ConfirmedWrites(History history) {
         this.history = history;
         this.losses = new LossWindows(history);
-        for (Call call : history.calls()) {
+        for (RecordedCall call : history.calls()) {
             if (call.op() == Op.WRITE && call.ok()) {
                 byKey.computeIfAbsent(call.key(), key -> new ArrayList<>()).add(call);
             }
         }
         // One writer per key writes one value after the other, so this is also the order of values.
-        byKey.values().forEach(writes -> writes.sort(Comparator.comparingLong(Call::returned)));
+        byKey.values().forEach(writes -> writes.sort(Comparator.comparingLong(RecordedCall::returned)));
     }
 
     /**
@@ -30,8 +30,8 @@ final class ConfirmedWrites {
      * at {@code readEnds}; null if there is none.
      */
     @Nullable
-    Call newestBefore(int key, long limit, long readEnds) {
-        List<Call> writes = byKey.getOrDefault(key, List.of());
+    RecordedCall newestBefore(int key, long limit, long readEnds) {
+        List<RecordedCall> writes = byKey.getOrDefault(key, List.of());
         int low = 0;
         int high = writes.size();
         while (low < high) {

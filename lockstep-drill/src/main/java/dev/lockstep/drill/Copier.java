@@ -14,7 +14,7 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A copier in a process of its own, so that it can be killed; when it ends by itself, another one is started, as a
+ * Runs a copier in its own process, so that the drill can kill it. If it ends by itself, this class starts another one, as a
  * supervisor would. Thread-safe.
  */
 final class Copier implements AutoCloseable {
@@ -26,7 +26,7 @@ final class Copier implements AutoCloseable {
      * A copier that ended without being killed.
      *
      * @param begun whether it had begun to copy
-     * @param why what it said last
+     * @param why its last line of output
      */
     record Ending(boolean begun, String why) {}
 
@@ -49,12 +49,12 @@ final class Copier implements AutoCloseable {
     private Loss loss = Loss.UNEXPECTED;
     private int refusals;
     private volatile CopierState state = CopierState.NONE;
-    private volatile Consumer<CopierState> told = now -> {};
+    private volatile Consumer<CopierState> stateListener = now -> {};
 
     /**
-     * @param program with which Java is started
-     * @param input what the next one is given to read
-     * @param endings told of every one that ends by itself, except at an expected loss
+     * @param program the command line that starts the JVM
+     * @param input the lines that the next process reads
+     * @param endings receives every copier that ends by itself, except at an expected loss
      */
     Copier(List<String> program, Supplier<List<String>> input, Consumer<Ending> endings) {
         this.program = program;
@@ -62,7 +62,7 @@ final class Copier implements AutoCloseable {
         this.endings = endings;
     }
 
-    /** The usual one, with a heap of a quarter of a gigabyte. */
+    /** The command line for this main class, with a heap of 256 MB. */
     static List<String> program(Class<?> main) {
         return List.of(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
@@ -74,9 +74,9 @@ final class Copier implements AutoCloseable {
                 main.getName());
     }
 
-    /** Told of every state; by a thread of this. */
+    /** The listener receives every state, on the thread that reads the copier's output. */
     void listener(Consumer<CopierState> listener) {
-        told = listener;
+        stateListener = listener;
     }
 
     synchronized void loss(Loss next) {
@@ -88,7 +88,7 @@ final class Copier implements AutoCloseable {
         return refusals;
     }
 
-    /** Starts one, unless one runs. */
+    /** Starts a copier unless one is running. */
     synchronized void start() {
         wanted = true;
         if (process != null) {
@@ -99,7 +99,7 @@ final class Copier implements AutoCloseable {
             process = next;
             Writer writer = new OutputStreamWriter(next.getOutputStream(), StandardCharsets.UTF_8);
             writer.write(String.join("\n", input.get()) + "\n" + (loss == Loss.ACCEPTED) + "\n");
-            writer.flush(); // and left open: it ends with this
+            writer.flush(); // stays open, because the copier ends when its input does
             Thread reading = new Thread(() -> read(next), "drill-copier");
             reading.setDaemon(true);
             reading.start();
@@ -118,11 +118,11 @@ final class Copier implements AutoCloseable {
                     last = line;
                 } else if (isPresent(one)) {
                     state = now;
-                    told.accept(now);
+                    stateListener.accept(now);
                 }
             }
         } catch (IOException e) {
-            // as when it is killed
+            // expected when the copier is killed
         }
         hasEnded(one, last);
     }
@@ -138,10 +138,11 @@ final class Copier implements AutoCloseable {
         process = null;
         state = CopierState.NONE;
         int code = one.onExit().join().exitValue();
+        // SyncException has no reason but its message. The option that the message recommends identifies the refusal.
         if (loss != Loss.UNEXPECTED && last.contains("--accept-loss")) {
             refusals++;
         } else {
-            endings.accept(new Ending(code != Copying.CANNOT_BEGIN, last + " (exit code " + code + ")"));
+            endings.accept(new Ending(code != CopierMain.CANNOT_BEGIN, last + " (exit code " + code + ")"));
         }
         if (wanted && ++ended < MOST_ENDINGS) {
             Thread again = new Thread(this::startAgain, "drill-copier");
@@ -163,7 +164,7 @@ final class Copier implements AutoCloseable {
         }
     }
 
-    /** Ends it with SIGKILL, and returns when it is dead, with what it had told last. */
+    /** Kills the copier with SIGKILL, waits until it is dead, and returns its last reported state. */
     CopierState kill() {
         CopierState before = state;
         Process struck;
@@ -180,7 +181,7 @@ final class Copier implements AutoCloseable {
         return before;
     }
 
-    /** What it told last. */
+    /** The last state that the copier reported. */
     CopierState state() {
         return state;
     }

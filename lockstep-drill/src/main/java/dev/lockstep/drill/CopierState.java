@@ -7,15 +7,15 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * How far a copier says it is, all shards of the source together.
+ * The progress that a copier reports, for all shards of the source together.
  *
- * @param phase of the shard that is least far
- * @param part how much of the snapshots has been carried over, from 0 to 1; -1 if their sizes are not known
- * @param keys how many keys of the snapshots have been carried over
+ * @param phase of the shard that is furthest behind
+ * @param part how much of the snapshots has been copied, from 0 to 1; -1 if their sizes are not known
+ * @param keys how many keys of the snapshots have been copied
  * @param lagBytes how much of the source's stream the target does not hold
- * @param lagMillis for how long the oldest of it waits
+ * @param lagMillis how long the oldest of those bytes has waited
  * @param inStep whether the target follows, and nothing waits
- * @param trouble what hinders it; empty if nothing does
+ * @param trouble what blocks the copy; empty if nothing does
  */
 record CopierState(
         SyncProgress.Phase phase,
@@ -58,7 +58,7 @@ record CopierState(
                         .collect(Collectors.joining("; ")));
     }
 
-    /** As a line, by which a copier tells. */
+    /** The line that a copier prints to report this state. */
     String line() {
         return MARK + phase + "\t" + part + "\t" + keys + "\t" + lagBytes + "\t" + lagMillis + "\t" + inStep + "\t"
                 + trouble.replaceAll("\\s+", " ");

@@ -26,8 +26,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Collectors;
 
 /**
- * All that a deployment holds, read type by type from its primaries through Lettuce alone: nothing that copies or compares in
- * the product has a hand in it. The checkpoints of a copy are left out.
+ * Reads all data of a deployment from its primaries, type by type. It uses only Lettuce, and none of the product's code for copying or
+ * comparing. It skips the checkpoints of a copy.
  */
 final class CopyContents {
 
@@ -35,7 +35,7 @@ final class CopyContents {
      * One key.
      *
      * @param expires its time of expiry in milliseconds; -1 if it has none
-     * @param elements what it holds, in an order that is the same wherever the data is
+     * @param elements its contents, in an order that is the same on every server
      */
     record Held(String type, long expires, List<String> elements) {}
 
@@ -45,7 +45,7 @@ final class CopyContents {
     private static final String CHECKPOINTS = "lockstep:ck:";
     private static final Held NONE = new Held("none", -2, List.of());
 
-    /** How a stream is stored, when consumers were last seen, and what servers before 7.2 do not tell their replicas. */
+    /** Fields that are not data: a stream's storage, when consumers were last seen, and what servers before 7.2 do not replicate. */
     private static final Set<String> NOT_DATA =
             Set.of("radix-tree-keys", "radix-tree-nodes", "seen-time", "active-time", "entries-read", "lag");
 
@@ -54,7 +54,7 @@ final class CopyContents {
     /** Everything, by key. */
     static Map<String, Held> of(CopySide side) {
         Map<String, Held> all = new TreeMap<>();
-        onEach(side, connection -> {
+        onEach(side, (connection, port) -> {
             ScanCursor cursor = ScanCursor.INITIAL;
             do {
                 CompletionStage<KeyScanCursor<String>> scanned =
@@ -86,14 +86,6 @@ final class CopyContents {
 
     private interface OnNode {
         void read(StatefulRedisConnection<String, String> connection, int port);
-    }
-
-    private interface OnAnyNode {
-        void read(StatefulRedisConnection<String, String> connection);
-    }
-
-    private static void onEach(CopySide side, OnAnyNode task) {
-        onEach(side, (connection, port) -> task.read(connection));
     }
 
     private static void onEach(CopySide side, OnNode task) {
@@ -196,7 +188,7 @@ final class CopyContents {
         for (int i = 0; i < elements.size(); i++) {
             Object element = elements.get(i);
             if (NOT_DATA.contains(String.valueOf(element))) {
-                i++; // nor what follows it
+                i++; // skip the field's value too
             } else if (!(element instanceof List<?> part)) {
                 text.append(element).append(' ');
             } else if (!isIdleConsumer(part)) {
@@ -206,7 +198,7 @@ final class CopyContents {
         return text.append(']').toString();
     }
 
-    /** A consumer that holds nothing may have come to be by a read that found nothing, which no server tells its replicas. */
+    /** A read that finds nothing can create a consumer without pending entries, and no server replicates that. */
     private static boolean isIdleConsumer(List<?> facts) {
         int count = facts.indexOf("pel-count");
         return facts.contains("seen-time")

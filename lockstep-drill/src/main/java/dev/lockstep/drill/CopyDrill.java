@@ -14,14 +14,13 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Consumer;
 import java.util.stream.Stream;
 
 /**
- * A drill of copies: a source that is written to all the time, a copier in a process of its own that is killed again and again,
- * faults of both sides meanwhile, and at the end judges who know nothing of each other.
+ * A drill of {@code sync}. A writer keeps writing to a source, while a copier in its own process is killed repeatedly and both sides
+ * suffer faults. At the end, independent judges compare source and target.
  *
  * <pre>{@code
  * CopyResult result = new CopyDrill(CopyDrillSettings.random(7)).run();
@@ -31,8 +30,8 @@ import java.util.stream.Stream;
  * <p>Each run starts servers of its own on 127.0.0.1 and leaves nothing behind. Not thread-safe.
  */
 public final class CopyDrill {
-    /* MIGRATE shifts a time of expiry by as long as it takes. Where slots have moved, what expires is written once more at the
-     * end: the copy is to be equal then, also in its times. */
+    /* MIGRATE shifts a time of expiry by its own duration. So if slots have moved, the writer rewrites the expiring keys at the end.
+     * The times of expiry must then be equal too. */
 
     private static final Duration LIVE_BOUND = Duration.ofMinutes(2);
     private static final long SAMPLE_NANOS = 100_000_000;
@@ -44,12 +43,12 @@ public final class CopyDrill {
     private DrillListener listener = new DrillListener() {};
 
     public CopyDrill(CopyDrillSettings settings) {
-        this(settings, Copying.class, target -> {});
+        this(settings, CopierMain.class, target -> {});
     }
 
     /**
      * @param copying the program that copies
-     * @param beforeJudging what is done to the target when the copy is in step, before anybody judges
+     * @param beforeJudging changes the target once the copy is in sync, before the judges run
      */
     CopyDrill(CopyDrillSettings settings, Class<?> copying, Consumer<CopySide> beforeJudging) {
         this.settings = settings;
@@ -57,14 +56,14 @@ public final class CopyDrill {
         this.beforeJudging = beforeJudging;
     }
 
-    /** Who is told how it goes on. */
-    public CopyDrill listener(DrillListener told) {
-        this.listener = told;
+    /** Sets the listener that receives the drill's progress. */
+    public CopyDrill listener(DrillListener listener) {
+        this.listener = listener;
         return this;
     }
 
     /**
-     * Runs it, which takes about as long as its settings say, and some time for servers to start and to recover.
+     * Runs the drill. That takes about the configured duration, plus the time that the servers need to start and to recover.
      *
      * @throws InterruptedException if the thread is interrupted; nothing is left running then
      */
@@ -74,11 +73,11 @@ public final class CopyDrill {
                 + plan.target().id());
         CompletableFuture<CopySide> starting = CompletableFuture.supplyAsync(
                 () -> CopySide.start("target", plan.target(), false, settings.serverBin()));
-        try (CopySource source = new CopySource(plan, settings, new Patience(System::nanoTime));
-                CopySide target = started(starting)) {
+        try (CopySource source = new CopySource(plan, settings, new Waiter(System::nanoTime));
+                CopySide target = Waiter.join(starting)) {
             Path folder = Files.createTempDirectory("lockstep-drill-");
-            try (Scene scene = new Scene(plan, source, target, folder)) {
-                return scene.play();
+            try (Execution execution = new Execution(plan, source, target, folder)) {
+                return execution.play();
             } finally {
                 delete(folder);
             }
@@ -86,14 +85,6 @@ public final class CopyDrill {
             throw new UncheckedIOException("No folder for the copier's spool", e);
         } finally {
             starting.thenAccept(CopySide::close);
-        }
-    }
-
-    private static CopySide started(CompletableFuture<CopySide> starting) {
-        try {
-            return starting.join();
-        } catch (CompletionException e) {
-            throw e.getCause() instanceof RuntimeException why ? why : e;
         }
     }
 
@@ -106,11 +97,11 @@ public final class CopyDrill {
     }
 
     /** The servers, the writer, the copier and the strikes of one run. */
-    private final class Scene implements AutoCloseable {
+    private final class Execution implements AutoCloseable {
         private final CopyPlan plan;
         private final CopySource source;
         private final CopySide target;
-        private final Patience patience = new Patience(this::now);
+        private final Waiter waiter = new Waiter(this::now);
         private final Copier copier;
         private final EmptySource emptySource;
         private final CopyStriker striker;
@@ -124,7 +115,7 @@ public final class CopyDrill {
         private long fullCopies;
         private SyncProgress.Phase last = SyncProgress.Phase.CONNECTING;
 
-        Scene(CopyPlan plan, CopySource source, CopySide target, Path folder) {
+        Execution(CopyPlan plan, CopySource source, CopySide target, Path folder) {
             this.plan = plan;
             this.source = source;
             this.target = target;
@@ -135,8 +126,8 @@ public final class CopyDrill {
                             target.uriForCopier(),
                             folder.resolve("spool").toString()),
                     this::ended);
-            this.emptySource = new EmptySource(source, target, copier, patience, System::currentTimeMillis);
-            this.striker = new CopyStriker(source, target, copier, emptySource, patience, this::killed);
+            this.emptySource = new EmptySource(source, target, copier, waiter, System::currentTimeMillis);
+            this.striker = new CopyStriker(source, target, copier, emptySource, waiter, this::killed);
         }
 
         /** Nanoseconds since the first copier was started. */
@@ -153,7 +144,7 @@ public final class CopyDrill {
             listener.onFault(now(), "the copier ended by itself: " + ending.why());
         }
 
-        /** Nobody copies until the next one tells how far it is. */
+        /** Records that nothing is copied until the next copier reports its state. */
         private synchronized void killed(long at) {
             last = SyncProgress.Phase.CONNECTING;
             samples.add(new CopyResult.Sample(at, last, 0, 0, source.acknowledged()));
@@ -213,10 +204,10 @@ public final class CopyDrill {
         }
 
         private void awaitFullCopy(double part) throws InterruptedException {
-            patience.sees(() -> isInFullCopy(copier.state(), part), LIVE_BOUND);
+            waiter.holdsWithin(() -> isInFullCopy(copier.state(), part), LIVE_BOUND);
         }
 
-        /** Also true once it is past that. */
+        /** Also true once the copy is past that point. */
         private boolean isInFullCopy(CopierState state, double part) {
             boolean far = state.part() >= 0 ? state.part() >= part : state.keys() >= part * settings.keys();
             return (state.phase() == SyncProgress.Phase.FULL_COPY && far)
@@ -225,7 +216,7 @@ public final class CopyDrill {
         }
 
         private void awaitLive() throws InterruptedException {
-            patience.await(
+            waiter.await(
                     () -> copier.state().phase() == SyncProgress.Phase.LIVE,
                     LIVE_BOUND,
                     "the copy is live; it is " + copier.state());
@@ -234,11 +225,11 @@ public final class CopyDrill {
         private CopyResult judged(List<String> problems) throws InterruptedException {
             long length = now();
             listener.onPhase("waiting for the copy");
-            boolean inStep = patience.sees(() -> copier.state().inStep(), LIVE_BOUND);
+            boolean inStep = waiter.holdsWithin(() -> copier.state().inStep(), LIVE_BOUND);
             long caughtUp = inStep ? (now() - length) / 1_000_000 : -1;
             CopierState state = copier.state();
             beforeJudging.accept(target);
-            CopyJudgement judgement = new CopyJudgement(source, target, patience);
+            CopyJudgement judgement = new CopyJudgement(source, target, waiter);
             problems.forEach(judgement::doubt);
             judgement.add(new CopyResult.Judged(
                     "copiers that gave up", 1L + struck.size(), endings.size(), CopyJudge.some(endings)));

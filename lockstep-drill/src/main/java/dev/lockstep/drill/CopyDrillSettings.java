@@ -11,14 +11,14 @@ import org.jspecify.annotations.Nullable;
 /**
  * Everything a drill of copies depends on: the same settings make the same schedule and the same writes.
  *
- * @param source what is copied from; null to let the seed decide
- * @param target what is copied to; null to let the seed decide
+ * @param source the kind of the source; null to let the seed decide
+ * @param target the kind of the target; null to let the seed decide
  * @param seed of the schedule and the writes
- * @param duration about how long the faults take; one for every ten seconds, 10 s to 1 h
- * @param faults those to draw from
+ * @param duration about how long the faults go on, with one fault every ten seconds; 10 s to 1 h
+ * @param faults the faults to draw from
  * @param rate writes per second to the source, 10 to 20,000
  * @param keys how many the source holds before the copy begins, 1,000 to 10,000,000
- * @param serverBin the redis-server or valkey-server to run; null for the one that comes along
+ * @param serverBin the redis-server or valkey-server to run; null for the bundled one
  */
 public record CopyDrillSettings(
         @Nullable Kind source,
@@ -100,8 +100,8 @@ public record CopyDrillSettings(
     }
 
     /**
-     * The same between these kinds of deployments, null to let the seed decide; if all or the usual faults were
-     * asked for, only those are left that can be done to them.
+     * The same between these kinds of deployments; null lets the seed decide. If all or the usual faults were chosen, only those that
+     * apply to these kinds remain.
      */
     public CopyDrillSettings between(@Nullable Kind from, @Nullable Kind to) {
         Set<CopyFault> possible = EnumSet.copyOf(faults);
@@ -131,7 +131,7 @@ public record CopyDrillSettings(
         return new CopyDrillSettings(source, target, seed, duration, faults, rate, other, serverBin);
     }
 
-    /** The same on other servers; null for those that come along. */
+    /** The same on other servers; null for the bundled ones. */
     public CopyDrillSettings withServerBin(@Nullable Path other) {
         return new CopyDrillSettings(source, target, seed, duration, faults, rate, keys, other);
     }

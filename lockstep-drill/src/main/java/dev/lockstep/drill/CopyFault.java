@@ -7,7 +7,7 @@ import java.util.Locale;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/** A sort of fault of a drill of copies. Its id is its name in lower case with dashes, such as {@code kill-copier}. */
+/** A kind of fault in a copy drill. Its id is its name in lower case with dashes, such as {@code kill-copier}. */
 public enum CopyFault {
     KILL_COPIER("the copier killed with SIGKILL, another one started"),
     CUT_COPIER("all connections of the copier to one side cut"),
@@ -42,7 +42,7 @@ public enum CopyFault {
         return what;
     }
 
-    /** Whether such a source may hold something else afterwards than what it had acknowledged. */
+    /** Whether this fault may make such a source lose writes that it had acknowledged. */
     boolean mayRewrite(CopyDrillSettings.Kind source) {
         return switch (this) {
             case KILL_SOURCE, LOSE_SOURCE, FREEZE_SOURCE -> source != CopyDrillSettings.Kind.STANDALONE;
@@ -51,17 +51,17 @@ public enum CopyFault {
         };
     }
 
-    /** Whether nobody writes meanwhile. A copier that is to be killed too then dies after the change, not beside it. */
+    /** Whether the writer pauses during the fault. If the copier is also killed, that happens after the change, not during it. */
     boolean stopsWrites() {
         return this == EMPTY_SOURCE || this == EXCHANGE_SOURCE;
     }
 
-    /** Whether it means something only once the target follows. */
+    /** Whether the fault makes sense only once the copy is live. */
     boolean needsLiveCopy() {
         return this == MOVE_TARGET_SLOTS || this == MOVE_SOURCE_SLOTS || this == EMPTY_SOURCE;
     }
 
-    /** Whether it can be done to a copy from such a deployment to such a one. */
+    /** Whether the fault applies to a copy between these kinds of deployments. */
     boolean fits(CopyDrillSettings.Kind from, CopyDrillSettings.Kind to) {
         return switch (this) {
             case LOSE_SOURCE -> from != CopyDrillSettings.Kind.STANDALONE;
@@ -75,18 +75,15 @@ public enum CopyFault {
         return EnumSet.allOf(CopyFault.class);
     }
 
-    /**
-     * Those that are drawn from if none is named. The others came later: with them every seed would do something else than before.
-     */
+    /** The default faults. The others were added later, and including them would change the schedule of every seed. */
     static Set<CopyFault> usual() {
         return EnumSet.complementOf(EnumSet.of(EMPTY_SOURCE, EXCHANGE_SOURCE));
     }
 
     /**
-     * Reads a list such as {@code kill-copier,kill-source}, or {@code all}; {@code usual} in it stands for those that are drawn from
-     * if none is named.
+     * Reads a list such as {@code kill-copier,kill-source}, or {@code all}. In a list, {@code usual} stands for the default faults.
      *
-     * @throws IllegalArgumentException if a name is not known, with those that are
+     * @throws IllegalArgumentException if a name is unknown; the message lists the known ones
      */
     public static Set<CopyFault> parse(String list) {
         if (list.strip().equals(ALL)) {
@@ -107,7 +104,7 @@ public enum CopyFault {
                         "Unknown fault '" + id + "' of a copy. Known are: " + ALL + ", " + USUAL + ", " + ids(all())));
     }
 
-    /** Their names with commas between them. */
+    /** The ids, separated by commas. */
     static String ids(Collection<CopyFault> faults) {
         return faults.stream().map(CopyFault::id).collect(Collectors.joining(","));
     }

@@ -9,7 +9,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 
-/** Decides what two deployments hold differently, and what of it contradicts what the writer knows. Pure functions. */
+/** Finds where two deployments differ, and where the target contradicts the writer's ledger. Pure functions. */
 final class CopyJudge {
 
     private static final int EVIDENCE = 8;
@@ -58,10 +58,10 @@ final class CopyJudge {
     }
 
     /**
-     * What a target has not kept of what it had, in words, by key.
+     * The keys that a target has lost or changed, each with a description.
      *
-     * @param before what it had
-     * @param millis when it was looked at again, since 1970: what had expired by then it did not have to keep
+     * @param before what the target held before
+     * @param millis when the target was read again, since 1970; keys that had expired by then may be gone
      */
     static Map<String, String> lost(Map<String, Held> before, Map<String, Held> now, long millis) {
         Map<String, String> found = new TreeMap<>();
@@ -96,7 +96,7 @@ final class CopyJudge {
                 "keys that an empty source took from the target", keys, lost.size() + (told ? 0 : 1), evidence);
     }
 
-    /** The first ones, as evidence. */
+    /** The first few entries, as evidence. */
     static List<String> some(Map<String, String> all) {
         return all.entrySet().stream()
                 .limit(EVIDENCE)
@@ -104,7 +104,7 @@ final class CopyJudge {
                 .toList();
     }
 
-    /** The first ones, as evidence. */
+    /** The first few entries, as evidence. */
     static List<String> some(List<String> all) {
         return all.stream().limit(EVIDENCE).toList();
     }
@@ -126,10 +126,10 @@ final class CopyJudge {
     }
 
     /**
-     * Elements that are in the lists more than once, or not at all, or from nowhere; in words.
+     * Describes the elements that are in the lists more than once, are missing, or were never pushed.
      *
-     * @param surely those that must be somewhere
-     * @param perhaps those that may
+     * @param surely elements that must be in some list
+     * @param perhaps elements that may be in some list
      */
     static List<String> wrongElements(Set<String> surely, Set<String> perhaps, Map<String, Held> target) {
         Map<String, List<String>> places = places(target);

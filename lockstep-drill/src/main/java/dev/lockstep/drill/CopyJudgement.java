@@ -13,11 +13,11 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 
-/** What the judges of a drill of copies find when nobody writes any more, and what they could not judge. */
+/** The findings of a copy drill's judges after the last write, and what they could not judge. */
 final class CopyJudgement {
-    /* Three judges: `Verify`; a comparison that reads both sides type by type through Lettuce; and the writer, who knows by how
-     * much each counter has grown and which elements it has pushed. The last one cannot be fooled by a fault of what the other
-     * two have in common. It is not asked where the source itself may have lost what it had acknowledged. */
+    /* There are three judges: `Verify`, a comparison that reads both sides type by type through Lettuce, and the writer's ledger. The
+     * ledger knows how much each counter has grown and which elements were pushed, so a bug that the other two share cannot fool it.
+     * The ledger is not used where the source itself may have lost acknowledged writes. */
 
     private static final Duration SETTLES_WITHIN = Duration.ofSeconds(20);
     private static final Duration VERIFY_PATIENCE = Duration.ofSeconds(10);
@@ -26,14 +26,14 @@ final class CopyJudgement {
 
     private final CopySource source;
     private final CopySide target;
-    private final Patience patience;
+    private final Waiter waiter;
     private final List<Judged> findings = new ArrayList<>();
     private final List<String> doubts = new ArrayList<>();
 
-    CopyJudgement(CopySource source, CopySide target, Patience patience) {
+    CopyJudgement(CopySource source, CopySide target, Waiter waiter) {
         this.source = source;
         this.target = target;
-        this.patience = patience;
+        this.waiter = waiter;
     }
 
     void add(Judged finding) {
@@ -49,7 +49,7 @@ final class CopyJudgement {
     }
 
     /**
-     * Reads both sides; what differs is read again until it does not, or the time is up.
+     * Reads both sides, and rereads the keys that differ until they are equal or the time is up.
      *
      * @return what the target holds
      */
@@ -58,7 +58,7 @@ final class CopyJudgement {
         Map<String, Held> there = new TreeMap<>(CopyContents.of(target));
         long judged = here.size();
         Map<String, String> different = new TreeMap<>(CopyJudge.differences(here, there));
-        patience.sees(
+        waiter.holdsWithin(
                 () -> {
                     List<String> keys = List.copyOf(different.keySet());
                     Map<String, Held> hereNow = CopyContents.of(source.side(), keys);
@@ -75,7 +75,7 @@ final class CopyJudgement {
     }
 
     /**
-     * Asks the writer.
+     * Checks the target against the writer's ledger.
      *
      * @param there what the target holds
      */
@@ -126,7 +126,6 @@ final class CopyJudgement {
         }
     }
 
-    /** What all that comes to. */
     Verdict verdict() {
         List<String> wrong = findings.stream()
                 .filter(one -> one.found() > 0)

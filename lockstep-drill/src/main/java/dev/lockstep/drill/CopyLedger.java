@@ -5,7 +5,7 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 
-/** What the writer of a drill of copies knows of its writes: which the source acknowledged. Thread-safe. */
+/** Records which writes of a copy drill the source has acknowledged. Thread-safe. */
 final class CopyLedger {
 
     /**
@@ -29,7 +29,7 @@ final class CopyLedger {
         pushed.addAll(write.pushed());
     }
 
-    /** The source said no, or it was not sent. */
+    /** The source refused the write, or the client did not send it. */
     synchronized void refused() {
         refused++;
     }

@@ -17,7 +17,7 @@ final class CopyPicture {
 
     private final CopyResult result;
     private final long length;
-    private final Svg svg = new Svg();
+    private final Markup svg = new Markup();
     private final TimeAxis axis;
 
     private CopyPicture(CopyResult result) {
@@ -32,7 +32,7 @@ final class CopyPicture {
         return new CopyPicture(result).draw();
     }
 
-    /** The colour of a phase, as the pages have it. */
+    /** The colour of a phase in the report. */
     static String fill(SyncProgress.Phase phase) {
         return switch (phase) {
             case CONNECTING -> "var(--down)";

@@ -8,14 +8,14 @@ import java.util.List;
 import java.util.SplittableRandom;
 
 /**
- * What a drill of copies does: between which kinds of deployments, and what strikes when. Made from its settings and nothing
- * else. One strike after another: each waits until the deployments have recovered from the one before.
+ * The plan of a copy drill: the kinds of deployments, and which fault strikes when. It depends only on the settings. Each fault waits
+ * until the deployments have recovered from the one before.
  */
 record CopyPlan(Kind source, Kind target, List<Strike> strikes) {
 
     /** When a strike comes. */
     enum Moment {
-        /** While the snapshot is carried over. */
+        /** While the snapshot is being copied. */
         FULL_COPY,
         /** While the target follows. */
         LIVE
@@ -24,9 +24,9 @@ record CopyPlan(Kind source, Kind target, List<Strike> strikes) {
     /**
      * One fault, and its moment.
      *
-     * @param part of the full copy how much is to be done before; it means nothing while live
-     * @param delay how long the copy is live before; it means nothing in a full copy
-     * @param lasting how long what is struck stays so, or how much later the next copier is started
+     * @param part how much of the full copy must be done first; unused while live
+     * @param delay how long the copy must be live first; unused during a full copy
+     * @param lasting how long the fault lasts, or the pause before the next copier starts
      * @param pick which of several possible victims
      * @param killsToo whether the copier is killed in the middle of it
      */
@@ -60,7 +60,8 @@ record CopyPlan(Kind source, Kind target, List<Strike> strikes) {
         int kills = 0;
         for (int i = 0; i < count; i++) {
             if (deck.isEmpty()) {
-                deck.addAll(fitting(settings, source, target)); // dealt like cards, so that all come soon
+                // draw without replacement, so that every fault comes soon
+                deck.addAll(fitting(settings, source, target));
             }
             CopyFault fault = deck.remove(random.nextInt(deck.size()));
             boolean early = fault == CopyFault.KILL_COPIER
@@ -80,7 +81,7 @@ record CopyPlan(Kind source, Kind target, List<Strike> strikes) {
         return KINDS.get(random.nextInt(KINDS.size()));
     }
 
-    /** Something of what was asked for can be done to them; of failovers, on a deployment that has them. */
+    /** Whether a chosen fault applies to these kinds. If a kill is the only fault, the seed must pick a kind with failovers. */
     private static boolean suits(CopyDrillSettings settings, Kind source, Kind target) {
         boolean alone = settings.faults().size() == 1;
         boolean standsStill = alone
@@ -125,7 +126,7 @@ record CopyPlan(Kind source, Kind target, List<Strike> strikes) {
         return has(CopyFault.LOSE_SOURCE);
     }
 
-    /** What kind of source takes the place of the one before: any to which everything can be done that is still to come. */
+    /** The kind of the next source: any kind to which all remaining faults apply. */
     Kind sourceAfter(Strike exchange) {
         List<Strike> later = strikes.subList(strikes.indexOf(exchange) + 1, strikes.size());
         List<Kind> possible = KINDS.stream()

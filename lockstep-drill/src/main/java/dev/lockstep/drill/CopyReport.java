@@ -73,33 +73,25 @@ public final class CopyReport {
 
     private String tiles() {
         CopyResult.Figures figures = result.figures();
-        Svg tiles = new Svg();
+        Markup tiles = new Markup();
         tile(tiles, "Keys", "at the end", figures.keys(), "wrong", result.wrong());
         tile(tiles, "Writes", "acknowledged", figures.writes(), "nobody knows", figures.unknown());
         tile(tiles, "Copiers killed", "in all", result.kills().size(), "in the full copy", result.killsInFullCopy());
-        tiles.add("<div class=\"tile\"><h3>After the last write</h3><dl>");
-        entry(
+        String caughtUp = figures.caughtUpMillis() < 0 ? "never" : figures.caughtUpMillis() + " ms";
+        Page.tile(
                 tiles,
-                " class=\"main\"",
-                "in step",
-                figures.caughtUpMillis() < 0 ? "never" : figures.caughtUpMillis() + " ms");
-        entry(tiles, "", "full copies", VerdictTable.number(figures.fullCopies()));
-        return tiles.add("</dl></div>").toString();
+                "After the last write",
+                List.of("in step", "full copies"),
+                List.of(caughtUp, VerdictTable.number(figures.fullCopies())));
+        return tiles.toString();
     }
 
-    private static void tile(Svg tiles, String title, String first, long one, String second, long other) {
-        tiles.add("<div class=\"tile\"><h3>%s</h3><dl>", title);
-        entry(tiles, " class=\"main\"", first, VerdictTable.number(one));
-        entry(tiles, "", second, VerdictTable.number(other));
-        tiles.add("</dl></div>");
-    }
-
-    private static void entry(Svg tiles, String main, String name, String figure) {
-        tiles.add("<dt" + main + ">%s</dt><dd" + main + ">%s</dd>", name, figure);
+    private static void tile(Markup tiles, String title, String first, long one, String second, long other) {
+        Page.tile(tiles, title, List.of(first, second), List.of(VerdictTable.number(one), VerdictTable.number(other)));
     }
 
     private static String legend() {
-        Svg legend = new Svg();
+        Markup legend = new Markup();
         for (SyncProgress.Phase phase : SyncProgress.Phase.values()) {
             Page.colour(legend, CopyPicture.fill(phase), CopyResult.text(phase).replace('-', ' '));
         }
@@ -112,7 +104,7 @@ public final class CopyReport {
     }
 
     private String table() {
-        Svg rows = new Svg();
+        Markup rows = new Markup();
         rows.add("<tr><th></th><th>wrong</th><th>judged</th></tr>");
         for (CopyResult.Judged one : result.findings()) {
             rows.add(
@@ -126,7 +118,7 @@ public final class CopyReport {
     }
 
     private String evidence() {
-        Svg text = new Svg();
+        Markup text = new Markup();
         for (CopyResult.Judged one : result.findings()) {
             if (one.found() > 0) {
                 list(text, one.judge(), VerdictTable.number(one.found()), one.evidence());
@@ -148,14 +140,14 @@ public final class CopyReport {
         return text.toString();
     }
 
-    private static void list(Svg text, String title, String count, List<String> lines) {
+    private static void list(Markup text, String title, String count, List<String> lines) {
         text.add("<details open><summary>%s <span>%s</span></summary><ul>", title, count);
         lines.forEach(line -> text.add("<li>%s</li>", line));
         text.add("</ul></details>");
     }
 
     private String faults() {
-        Svg rows = new Svg();
+        Markup rows = new Markup();
         rows.add("<tr><th></th><th>fault</th><th>copy</th><th>began</th><th>healed</th><th>whole again</th></tr>");
         for (int i = 0; i < result.struck().size(); i++) {
             CopyResult.Struck one = result.struck().get(i);
@@ -166,21 +158,21 @@ public final class CopyReport {
                     one.victim(),
                     one.fault().id(),
                     CopyResult.text(one.phase()),
-                    Evidence.at(one.fromNanos()),
-                    Evidence.at(one.healedNanos()),
-                    Evidence.at(one.wholeNanos()));
+                    EvidenceText.at(one.fromNanos()),
+                    EvidenceText.at(one.healedNanos()),
+                    EvidenceText.at(one.wholeNanos()));
         }
         return rows.toString();
     }
 
     private String settings() {
-        Svg text = new Svg();
+        Markup text = new Markup();
         for (String side : List.of("source", "target")) {
-            text.add("<div><h3>%s</h3><ul>", side);
-            result.servers().stream()
+            List<String> lines = result.servers().stream()
                     .filter(line -> line.startsWith(side))
-                    .forEach(line -> text.add("<li><code>%s</code></li>", line.substring(side.length() + 2)));
-            text.add("</ul></div>");
+                    .map(line -> line.substring(side.length() + 2))
+                    .toList();
+            Page.list(text, side, lines);
         }
         return text.toString();
     }

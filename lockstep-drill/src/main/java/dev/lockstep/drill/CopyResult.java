@@ -13,11 +13,11 @@ import java.util.stream.Collectors;
  * @param source what was copied from
  * @param target what was copied to
  * @param lengthNanos from the first copier's start until the last write
- * @param servers what runs and what of its settings is not a default, one line each
- * @param struck what was done, in its order
+ * @param servers the servers and their settings that are not defaults, one line each
+ * @param struck the injected faults, in their order
  * @param kills every copier that was killed, in their order
- * @param restarts what copiers said that ended by themselves before they had begun, as when a primary was being replaced
- * @param samples how far the copy was, as time went on
+ * @param restarts the last output of each copier that ended before it began to copy, for example during a failover
+ * @param samples the progress of the copy over time
  * @param findings of each judge
  */
 public record CopyResult(
@@ -37,10 +37,10 @@ public record CopyResult(
     /**
      * One fault as it happened. Times are nanoseconds since the first copier was started.
      *
-     * @param victim what it was done to
+     * @param victim what the fault struck
      * @param phase of the copy at that time
      * @param healedNanos when it was healed
-     * @param wholeNanos when both deployments were whole again
+     * @param wholeNanos when both deployments had recovered
      */
     public record Struck(
             CopyFault fault,
@@ -53,7 +53,7 @@ public record CopyResult(
     /**
      * A copier's end by SIGKILL.
      *
-     * @param phase that it had told last
+     * @param phase the last phase that the copier had reported
      */
     public record Kill(long atNanos, SyncProgress.Phase phase) {}
 
@@ -64,20 +64,20 @@ public record CopyResult(
      * What was counted.
      *
      * @param writes how many the source acknowledged
-     * @param unknown of how many nobody knows
+     * @param unknown how many writes have an unknown outcome
      * @param refused how many the source refused, such as a RENAME of what is not there
      * @param keys how many the source held at the end
-     * @param caughtUpMillis how long it took after the last write until the copy was in step; -1 if it never was
-     * @param fullCopies how many were begun, or gone on with
+     * @param caughtUpMillis how long it took after the last write until the copy was in sync; -1 if it never was
+     * @param fullCopies how many full copies were begun or resumed
      */
     public record Figures(long writes, long unknown, long refused, long keys, long caughtUpMillis, long fullCopies) {}
 
     /**
      * What one judge found.
      *
-     * @param judged how much it could judge
-     * @param found how much of it is wrong
-     * @param evidence some of it, in words
+     * @param judged how many items the judge could check
+     * @param found how many of them are wrong
+     * @param evidence some of the wrong items, in words
      */
     public record Judged(String judge, long judged, long found, List<String> evidence) {
         public Judged {
@@ -94,7 +94,7 @@ public record CopyResult(
         findings = List.copyOf(findings);
     }
 
-    /** How many copiers were killed while a snapshot was carried over. */
+    /** How many copiers were killed while a snapshot was being copied. */
     public long killsInFullCopy() {
         return kills.stream()
                 .filter(kill -> kill.phase() == SyncProgress.Phase.FULL_COPY)
@@ -142,7 +142,7 @@ public record CopyResult(
         return phase.name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 
-    /** The result as text, a line for each thing. */
+    /** The result as text, with one line for each fault and finding. */
     public String text() {
         StringBuilder text = new StringBuilder(verdict.kind() + "  " + headline() + "\n");
         struck.forEach(one -> text.append(String.format(

@@ -4,12 +4,14 @@ import dev.lockstep.drill.CopyDrillSettings.Kind;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.topology.internal.InfoText;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
-/** One of the two deployments of a drill of copies: its servers, and whether they are whole. */
+/** The source or the target of a copy drill: its servers, and whether they are healthy. */
 final class CopySide implements AutoCloseable {
 
     static final String PASSWORD = "drill";
@@ -44,7 +46,7 @@ final class CopySide implements AutoCloseable {
         return deployment;
     }
 
-    /** Where the copier finds it, with the patience that a process needs which has just begun on a busy machine. */
+    /** The URI for the copier, with timeouts long enough for a process that has just started on a busy machine. */
     String uriForCopier() {
         String uri = deployment.uri();
         int name = uri.indexOf('#');
@@ -65,7 +67,7 @@ final class CopySide implements AutoCloseable {
         return name + " " + server.name();
     }
 
-    /** What runs and what of its settings is not a default, one line each. */
+    /** The servers and their settings that are not defaults, one line each. */
     List<String> description() {
         List<String> lines = new ArrayList<>();
         lines.add(deployment.serverVersion() + ", "
@@ -78,14 +80,10 @@ final class CopySide implements AutoCloseable {
         return lines;
     }
 
-    /** A value of a server's INFO replication; empty if it does not say. */
+    /** A field of a server's INFO replication; empty if it is missing. */
     static String replication(LocalServer server, String field) {
-        return String.valueOf(server.command("INFO", "replication"))
-                .lines()
-                .filter(line -> line.startsWith(field + ":"))
-                .map(line -> line.substring(field.length() + 1))
-                .findFirst()
-                .orElse("");
+        InfoText info = new InfoText(String.valueOf(server.command("INFO", "replication")));
+        return Objects.requireNonNullElse(info.field(field), "");
     }
 
     private static boolean isPrimary(LocalServer server) {
@@ -97,7 +95,7 @@ final class CopySide implements AutoCloseable {
         return deployment.replicas(primary);
     }
 
-    /** Whether every shard has one primary, which answers, and every other data node follows one and is in step. */
+    /** Whether every shard has one primary, which answers, and every other data node follows one and is in sync. */
     boolean isWhole() {
         int primaries = 0;
         for (LocalServer node : deployment.dataNodes()) {
@@ -124,7 +122,7 @@ final class CopySide implements AutoCloseable {
                                 && isPrimary(node));
     }
 
-    /** The slots that a primary of a cluster owns, as it says. */
+    /** The slots that a cluster's primary reports as its own. */
     static List<Integer> slots(LocalServer primary) {
         List<Integer> slots = new ArrayList<>();
         for (String line :

@@ -6,10 +6,10 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.ToLongFunction;
 
-/** Where a drill of copies copies from, and whoever writes there; it can be exchanged for another one. */
+/** The source of a copy drill, with its writer. A fault can exchange it for another source. */
 final class CopySource implements AutoCloseable {
 
-    private record Place(CopySide side, CopyWriter writer) {
+    private record SideAndWriter(CopySide side, CopyWriter writer) {
         void close() {
             writer.close();
             side.close();
@@ -18,26 +18,26 @@ final class CopySource implements AutoCloseable {
 
     private final CopyPlan plan;
     private final CopyDrillSettings settings;
-    private final Patience patience;
+    private final Waiter waiter;
     private final List<CopyLedger> ledgers = new CopyOnWriteArrayList<>();
-    private volatile Place now;
+    private volatile SideAndWriter now;
     private boolean rewritten;
 
-    /** Starts the servers of the first one. */
-    CopySource(CopyPlan plan, CopyDrillSettings settings, Patience patience) {
+    /** Starts the servers of the first source. */
+    CopySource(CopyPlan plan, CopyDrillSettings settings, Waiter waiter) {
         this.plan = plan;
         this.settings = settings;
-        this.patience = patience;
+        this.waiter = waiter;
         this.now = begin(plan.source());
     }
 
-    private Place begin(Kind kind) {
+    private SideAndWriter begin(Kind kind) {
         CopySide side = CopySide.start("source", kind, plan.needsLinks(), settings.serverBin());
         try {
             CopyWorkload workload = new CopyWorkload(side.shards() > 1, settings.seed(), ledgers.size());
-            CopyWriter writer = new CopyWriter(side.uriForCopier(), workload, settings.rate(), patience);
+            CopyWriter writer = new CopyWriter(side.uriForCopier(), workload, settings.rate(), waiter);
             ledgers.add(writer.ledger());
-            return new Place(side, writer);
+            return new SideAndWriter(side, writer);
         } catch (RuntimeException e) {
             side.close();
             throw e;
@@ -49,33 +49,32 @@ final class CopySource implements AutoCloseable {
         return now.side();
     }
 
-    /** Who writes to them. */
     CopyWriter writer() {
         return now.writer();
     }
 
-    /** Puts another one in its place, which has other data and is written to. Nobody copies meanwhile. */
+    /** Replaces the source by one with other data, and starts its writer. No copier runs meanwhile. */
     void exchange(Strike strike) throws InterruptedException {
-        Place former = now;
+        SideAndWriter former = now;
         former.writer().stop();
         now = begin(plan.sourceAfter(strike));
-        former.close(); // not before: with one of its ports the next one would be taken for the same
+        former.close(); // only now: a new source that reused one of its ports would look like the same source
         rewritten = false;
         fill();
         writer().start();
     }
 
-    /** Writes what is there at the beginning. The writer does nothing else meanwhile. */
+    /** Writes the initial keys. The writer does nothing else meanwhile. */
     void fill() {
         writer().fill(settings.keys());
     }
 
-    /** To be called before something is done to a drill's servers. */
+    /** Call this before each fault. */
     void expect(CopyFault fault) {
         rewritten |= fault.mayRewrite(side().kind());
     }
 
-    /** Whether it may hold something else than what it has acknowledged. */
+    /** Whether the source may have lost writes that it had acknowledged. */
     boolean mayBeRewritten() {
         return rewritten || (side().kind() != Kind.STANDALONE && writer().mayHaveLost());
     }
@@ -85,7 +84,7 @@ final class CopySource implements AutoCloseable {
         return sum(CopyLedger::countAcknowledged);
     }
 
-    /** Such a count of all who have written. */
+    /** Adds up one count over the ledgers of all writers. */
     long sum(ToLongFunction<CopyLedger> count) {
         return ledgers.stream().mapToLong(count).sum();
     }

@@ -11,10 +11,7 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.LongConsumer;
 
-/**
- * Whoever does the faults of a drill of copies, one after another: each is done, healed, and over when both deployments are
- * whole again.
- */
+/** Injects and heals the faults of a copy drill, one after another. A fault is over when both deployments have recovered. */
 final class CopyStriker {
 
     private static final Duration BOUND = Duration.ofSeconds(90);
@@ -27,23 +24,23 @@ final class CopyStriker {
     private final CopySide target;
     private final Copier copier;
     private final EmptySource emptySource;
-    private final Patience patience;
+    private final Waiter waiter;
     private final LongConsumer killed;
     private final List<CopyResult.Kill> kills = new ArrayList<>();
 
-    /** @param killed told when a copier was killed */
+    /** @param killed receives the time at which each copier was killed */
     CopyStriker(
             CopySource source,
             CopySide target,
             Copier copier,
             EmptySource emptySource,
-            Patience patience,
+            Waiter waiter,
             LongConsumer killed) {
         this.killed = killed;
         this.source = source;
         this.target = target;
         this.copier = copier;
-        this.patience = patience;
+        this.waiter = waiter;
         this.emptySource = emptySource;
     }
 
@@ -53,12 +50,12 @@ final class CopyStriker {
     }
 
     /**
-     * Does it, heals it, and waits until both sides are whole.
+     * Injects the fault, heals it, and waits until both sides have recovered.
      *
      * @throws IllegalStateException if a deployment does not recover
      */
     CopyResult.Struck strike(Strike strike) throws InterruptedException {
-        long from = patience.clock().getAsLong();
+        long from = waiter.clock().getAsLong();
         SyncProgress.Phase phase = copier.state().phase();
         Thread killing = new Thread(
                 () -> {
@@ -79,12 +76,12 @@ final class CopyStriker {
         if (killsMeanwhile) {
             killing.join();
         }
-        long healed = patience.clock().getAsLong();
-        patience.await(
+        long healed = waiter.clock().getAsLong();
+        waiter.await(
                 () -> source.side().isWhole(),
                 BOUND,
                 "the source is whole after " + strike.fault().id());
-        patience.await(
+        waiter.await(
                 target::isWhole,
                 BOUND,
                 "the target is whole after " + strike.fault().id());
@@ -94,7 +91,7 @@ final class CopyStriker {
                 phase,
                 from,
                 healed,
-                patience.clock().getAsLong());
+                waiter.clock().getAsLong());
     }
 
     private String apply(Strike strike) throws InterruptedException {
@@ -129,14 +126,14 @@ final class CopyStriker {
 
     private void killCopier() {
         CopierState before = copier.kill();
-        long at = patience.clock().getAsLong();
+        long at = waiter.clock().getAsLong();
         synchronized (this) {
             kills.add(new CopyResult.Kill(at, before.phase()));
         }
         killed.accept(at);
     }
 
-    /** At the source all who read its stream, which are replicas too; at the target all clients. */
+    /** Kills the source's replication connections, including those of its replicas, or all client connections of the target. */
     private String cut(int pick) {
         CopySide side = pick % 2 == 0 ? source.side() : target;
         for (LocalServer node : side.deployment().dataNodes()) {
@@ -154,7 +151,7 @@ final class CopyStriker {
         LocalServer primary = primary(side, strike.pick());
         primary.kill();
         if (side.kind() != Kind.STANDALONE) {
-            patience.await(
+            waiter.await(
                     () -> side.isReplaced(primary), BOUND, "another node takes the place of " + side.label(primary));
         }
         TimeUnit.MILLISECONDS.sleep(strike.lasting().toMillis());
@@ -163,8 +160,8 @@ final class CopyStriker {
     }
 
     /**
-     * One replica gets nothing for a while, then the primary dies, and that replica has to take its place. Another one, from
-     * which the copy may be fed, has what it lacks.
+     * Cuts one replica off for a while, then kills the primary, so that this replica must take over. Another replica, which may be
+     * feeding the copy, has the writes that the new primary lacks.
      */
     private String lose(Strike strike) throws InterruptedException {
         CopySide side = source.side();
@@ -179,15 +176,13 @@ final class CopyStriker {
                 replicas.stream().filter(replica -> !replica.equals(next)).toList();
         others.forEach(replica -> replica.command("CONFIG", "SET", "replica-priority", "0"));
         if (!others.isEmpty()) {
-            TimeUnit.MILLISECONDS.sleep(
-                    11_000); // until Sentinels have asked for the priority, which they do every 10 s
+            TimeUnit.MILLISECONDS.sleep(11_000); // the Sentinels read the priority every 10 s
         }
         try {
             side.deployment().link(primary, next).cut();
             TimeUnit.MILLISECONDS.sleep(strike.lasting().toMillis());
             primary.kill();
-            patience.await(
-                    () -> side.isReplaced(primary), BOUND, "a replica takes the place of " + side.label(primary));
+            waiter.await(() -> side.isReplaced(primary), BOUND, "a replica takes the place of " + side.label(primary));
         } finally {
             side.deployment().link(primary, next).heal();
             others.forEach(replica -> replica.command("CONFIG", "SET", "replica-priority", "100"));
@@ -197,7 +192,7 @@ final class CopyStriker {
                 + DrillSettings.text(strike.lasting());
     }
 
-    /** It is back before anybody takes its place, unless the machine is busy. */
+    /** Restarts a primary without its latest writes. It is back before a failover, unless the machine is busy. */
     private String rewind(CopySide side, int pick) {
         LocalServer primary = primary(side, pick);
         long bytes = (pick + 1) * LOST_BYTES;
@@ -216,7 +211,7 @@ final class CopyStriker {
         source.exchange(strike);
         copier.start();
         if (strike.killsToo()) {
-            patience.sees(() -> copier.state().phase() != SyncProgress.Phase.CONNECTING, BOUND);
+            waiter.holdsWithin(() -> copier.state().phase() != SyncProgress.Phase.CONNECTING, BOUND);
             replaceCopier(strike.pick());
         }
         return "the source, now " + source.side().kind().id();

@@ -5,11 +5,11 @@ import java.util.List;
 import java.util.SplittableRandom;
 
 /**
- * Decides write by write what the source of a copy is told, from a seed and nothing else: what must not be done twice, nor
- * left out, and what concerns several keys. Not thread-safe.
+ * Chooses each write to the source of a copy, from a seed alone. The writes are ones that must be neither repeated nor skipped, and
+ * ones that span several keys. Not thread-safe.
  *
- * <p>Keys of one group meet in commands; with tags they share a slot, as a source that is a cluster requires, and without
- * tags they do not, so that a target that is a cluster has them in several.
+ * <p>A command combines keys of one group. With hash tags they share a slot, as a cluster source requires. Without tags, a cluster
+ * target has them in different slots.
  */
 final class CopyWorkload {
 
@@ -26,7 +26,7 @@ final class CopyWorkload {
             + " redis.call('HSET', KEYS[2], ARGV[2], redis.call('GET', KEYS[1]))"
             + " return redis.call('RPUSH', KEYS[3], ARGV[3])";
 
-    /** How many of the keys that are there at the beginning are others from one source to the next. */
+    /** How many of the initial keys differ from one source to the next. */
     private static final int OTHER_KEYS = 5_000;
 
     private final boolean tagged;
@@ -36,7 +36,7 @@ final class CopyWorkload {
 
     /**
      * @param tagged whether keys of one group are to share a slot
-     * @param source which one of the drill's it is for, from 0: some keys are the same, and their values are not
+     * @param source the number of the source within the drill, from 0; sources share some keys, but with different values
      */
     CopyWorkload(boolean tagged, long seed, int source) {
         this.tagged = tagged;
@@ -67,14 +67,14 @@ final class CopyWorkload {
         return CopyWrite.of("RPUSH").key(key).words(element).pushes(element);
     }
 
-    /** What is there before anything is copied: so many keys, some of each type, one in fifty with an expiry. */
+    /** The writes that create one initial key. The keys cover all types, and one in fifty expires. */
     List<CopyWrite> first(int index) {
         return index < GROUPS ? group(key("stream", index, 0)) : List.of(filler(index));
     }
 
     /**
-     * A group with its consumers. From 7.2 on, a consumer is also made by a read that finds nothing, and no server tells its replicas
-     * of that: a copy could not have it either.
+     * Creates a consumer group with its consumers. From 7.2 on, a read that finds nothing also creates a consumer. No server
+     * replicates that, so a copy could not have such a consumer.
      */
     private static List<CopyWrite> group(String stream) {
         List<CopyWrite> all = new ArrayList<>();
@@ -99,7 +99,7 @@ final class CopyWorkload {
         };
     }
 
-    /** A time of expiry far enough away that nothing which goes on through a failover sees it pass unawares. */
+    /** Sets an expiry so far ahead that it cannot pass unnoticed during a failover. */
     private CopyWrite expiring(String key) {
         return CopyWrite.of("SET").key(key).words("until", "PX", lifetime());
     }
@@ -108,7 +108,6 @@ final class CopyWorkload {
         return 90_000L + random.nextInt(600_000);
     }
 
-    /** The next one to be sent. */
     CopyWrite next() {
         int group = random.nextInt(GROUPS);
         int dice = random.nextInt(100);
@@ -246,8 +245,8 @@ final class CopyWorkload {
         };
     }
 
-    /** Every key that expires, once more. */
-    List<CopyWrite> expiriesAnew(int keys) {
+    /** Writes that reset every key that may expire. */
+    List<CopyWrite> renewedExpiries(int keys) {
         List<CopyWrite> all = new ArrayList<>();
         for (int i = GROUPS + source * OTHER_KEYS; i < keys + source * OTHER_KEYS; i++) {
             if (i % 50 == 0) {

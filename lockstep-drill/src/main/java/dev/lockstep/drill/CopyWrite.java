@@ -3,13 +3,13 @@ package dev.lockstep.drill;
 import java.util.ArrayList;
 import java.util.List;
 
-/** One write to the source of a copy, or the writes of one transaction: its words, and what is to be known of it later. */
+/** One write or one transaction for the source of a copy: its words, and the effects that the ledger records. */
 final class CopyWrite {
 
     /** One word of a command. */
     record Word(String text, boolean isKey) {}
 
-    /** That a counter grows. */
+    /** An increment of a counter. */
     record Count(String key, long by) {}
 
     private final String name;
@@ -49,13 +49,13 @@ final class CopyWrite {
         return this;
     }
 
-    /** That it makes a counter grow. */
+    /** Notes that this write increments a counter. */
     CopyWrite counts(String key, long by) {
         counts.add(new Count(key, by));
         return this;
     }
 
-    /** That it adds an element, like no other, to some list. */
+    /** Notes that this write adds a unique element to a list. */
     CopyWrite pushes(String element) {
         pushed.add(element);
         return this;
@@ -77,12 +77,11 @@ final class CopyWrite {
         return pushed;
     }
 
-    /** Of a transaction what is in it; else nothing. */
+    /** The writes of a transaction; empty for a single write. */
     List<CopyWrite> parts() {
         return parts;
     }
 
-    /** Any key of it. */
     String someKey() {
         return parts.isEmpty()
                 ? words.stream().filter(Word::isKey).findFirst().orElseThrow().text()

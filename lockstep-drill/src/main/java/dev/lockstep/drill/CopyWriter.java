@@ -28,8 +28,8 @@ import java.util.concurrent.TimeoutException;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Whoever writes to the source of a copy, all the time, on a thread of its own, and keeps account of what was acknowledged.
- * Writes to one key are sent in their order; what became of one is known before its batch ends.
+ * Keeps writing to the source of a copy on its own thread, and records what was acknowledged. It sends the writes to one key in order,
+ * and learns the outcome of each write before its batch ends.
  */
 final class CopyWriter implements AutoCloseable {
 
@@ -44,21 +44,21 @@ final class CopyWriter implements AutoCloseable {
     private final CopyLedger ledger = new CopyLedger();
     private final Semaphore turn = new Semaphore(1, true);
     private final int rate;
-    private final Patience patience;
+    private final Waiter waiter;
     private final Map<String, Exclusive<String, String>> exclusives = new HashMap<>();
     private @Nullable Thread thread;
     private volatile boolean stopped;
     private volatile boolean mayHaveLost;
     private volatile @Nullable RuntimeException failure;
 
-    CopyWriter(String uri, CopyWorkload workload, int rate, Patience patience) {
-        this.source = connected(uri, new Witnessing(), patience);
+    CopyWriter(String uri, CopyWorkload workload, int rate, Waiter waiter) {
+        this.source = connected(uri, new Witnessing(), waiter);
         this.workload = workload;
         this.rate = rate;
-        this.patience = patience;
+        this.waiter = waiter;
     }
 
-    /** Sees when the source may have lost what it had acknowledged: also when nobody meant it to, as on a busy machine. */
+    /** Notices when the source may have lost acknowledged writes, also in an unplanned failover on a busy machine. */
     private final class Witnessing implements LockstepListener {
         @Override
         public void onFailover(Failover failover) {
@@ -76,14 +76,14 @@ final class CopyWriter implements AutoCloseable {
         return mayHaveLost;
     }
 
-    /** On a busy machine servers that have just started may not answer in time. */
-    private static Lockstep connected(String uri, LockstepListener listener, Patience patience) {
-        long until = patience.clock().getAsLong() + CONNECTS_WITHIN.toNanos();
+    /** Retries, because servers that have just started on a busy machine may not answer in time. */
+    private static Lockstep connected(String uri, LockstepListener listener, Waiter waiter) {
+        long until = waiter.clock().getAsLong() + CONNECTS_WITHIN.toNanos();
         while (true) {
             try {
                 return Lockstep.builder(uri).listener(listener).connect();
             } catch (TopologyException e) {
-                if (patience.clock().getAsLong() > until) {
+                if (waiter.clock().getAsLong() > until) {
                     throw e;
                 }
             }
@@ -94,7 +94,7 @@ final class CopyWriter implements AutoCloseable {
         return ledger;
     }
 
-    /** Writes what is there at the beginning. */
+    /** Writes the initial keys. */
     void fill(int keys) {
         List<CopyWrite> batch = new ArrayList<>();
         for (int i = 0; i < keys; i++) {
@@ -106,7 +106,6 @@ final class CopyWriter implements AutoCloseable {
         }
     }
 
-    /** Begins to write. */
     void start() {
         Thread writing = new Thread(this::write, "drill-writer");
         writing.setDaemon(true);
@@ -115,7 +114,7 @@ final class CopyWriter implements AutoCloseable {
     }
 
     private void write() {
-        long begun = patience.clock().getAsLong();
+        long begun = waiter.clock().getAsLong();
         try {
             for (long sent = 0; !stopped; sent += BATCH) {
                 turn.acquire();
@@ -129,11 +128,11 @@ final class CopyWriter implements AutoCloseable {
                     turn.release();
                 }
                 long due = begun + (sent + BATCH) * TimeUnit.SECONDS.toNanos(1) / rate;
-                long now = patience.clock().getAsLong();
+                long now = waiter.clock().getAsLong();
                 if (due > now) {
                     TimeUnit.NANOSECONDS.sleep(due - now);
                 } else {
-                    begun += now - due; // what was missed, as while nobody took writes, is not made up for
+                    begun += now - due; // do not make up for writes missed during an outage
                 }
             }
         } catch (InterruptedException e) {
@@ -174,7 +173,9 @@ final class CopyWriter implements AutoCloseable {
         }
     }
 
-    /** Carried out at once, and not in the order of what else is sent: of its keys others are sent only after the batch. */
+    /**
+     * Runs a transaction at once, outside the order of the batch's other writes. Later writes to its keys follow only after the batch.
+     */
     private CompletableFuture<?> transaction(CopyWrite write) {
         try {
             Exclusive<String, String> on = exclusive(write.someKey());
@@ -190,7 +191,7 @@ final class CopyWriter implements AutoCloseable {
         }
     }
 
-    /** One for each slot that has transactions, kept until it fails. */
+    /** Each slot with transactions has one connection, which is kept until it fails. */
     private Exclusive<String, String> exclusive(String key) {
         return exclusives.computeIfAbsent(tag(key), tag -> source.exclusive(key));
     }
@@ -226,17 +227,17 @@ final class CopyWriter implements AutoCloseable {
         }
     }
 
-    /** Sends nothing more until {@link #goOn}, and returns when it is known of every write what became of it. */
+    /** Pauses until {@link #goOn}. Returns when every write has an outcome. */
     void rest() throws InterruptedException {
         turn.acquire();
     }
 
-    /** After {@link #rest}. */
+    /** Resumes after {@link #rest}. */
     void goOn() {
         turn.release();
     }
 
-    /** Stops, and returns when it is known of every write what became of it, as far as it will be. */
+    /** Stops, and returns when every write has an outcome, even if that is "unknown". */
     void stop() throws InterruptedException {
         stopped = true;
         Thread writing = thread;
@@ -249,9 +250,9 @@ final class CopyWriter implements AutoCloseable {
         }
     }
 
-    /** Writes every key that expires once more. After {@link #stop}. */
+    /** Rewrites every key that expires. Call this after {@link #stop}. */
     void renew(int keys) {
-        sendAll(workload.expiriesAnew(keys));
+        sendAll(workload.renewedExpiries(keys));
     }
 
     @Override

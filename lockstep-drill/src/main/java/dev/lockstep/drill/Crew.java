@@ -5,10 +5,10 @@ import java.util.List;
 import java.util.SplittableRandom;
 
 /**
- * The threads of one client's workload: most write and read in a session of their own, a quarter on the views that all
- * share; some only read, in a session of their own or each within a staleness bound of its own.
+ * The threads of one client's workload. Most write and read in their own session, and a quarter use the shared views. Some only read,
+ * either in their own session or within their own staleness bound.
  *
- * @param actors the writing ones first, of these the shared ones last
+ * @param actors the writers first, and among those the shared ones last
  */
 record Crew(List<Actor> actors, int writers, int shared) {
 
@@ -32,7 +32,7 @@ record Crew(List<Actor> actors, int writers, int shared) {
         return actor.thread() < writers;
     }
 
-    /** The first writer of the actor's session: of the shared ones together, of any other only itself. */
+    /** The first writer in the actor's session. That is the actor itself, unless it uses the shared views. */
     int firstPeer(Actor actor) {
         return actor.session() == Actor.SHARED ? writers - shared : actor.thread();
     }

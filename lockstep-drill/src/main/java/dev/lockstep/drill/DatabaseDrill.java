@@ -11,15 +11,14 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 import org.slf4j.LoggerFactory;
 
 /**
- * A drill of caches beside a database: a database and Redis servers that both fail, and four ways to keep a cache at
- * once on them, two of Lockstep and two controls. Judges say where a cache and the database disagreed, and whether
- * writers were back after a fault of the database about as soon as writers without a cache.
+ * A drill of caches beside a database, in which both the database and the Redis servers fail. Four caches run at once: two of
+ * Lockstep's and two controls. Judges find where a cache and the database disagreed, and whether writers recovered from a database
+ * fault about as soon as writers without a cache.
  *
  * <pre>{@code
  * DatabaseResult result = new DatabaseDrill(DatabaseDrillSettings.random(DrillSettings.Topology.SENTINEL, 7)).run();
@@ -29,10 +28,9 @@ import org.slf4j.LoggerFactory;
  * <p>Each run starts servers of its own on 127.0.0.1 and leaves nothing behind. Not thread-safe.
  */
 public final class DatabaseDrill {
-    private static final long SECOND = 1_000_000_000;
     private static final long SAMPLE_NANOS = 100_000_000;
 
-    /** Longer than anything waits that was begun before. */
+    /** Longer than any delayed work that began before the last call. */
     private static final long QUIET_MILLIS = 1_500;
 
     private final DatabaseDrillSettings settings;
@@ -52,136 +50,117 @@ public final class DatabaseDrill {
         this.subjects = List.copyOf(subjects);
     }
 
-    /** Who is told how it goes on. */
-    public DatabaseDrill listener(DrillListener told) {
-        this.listener = told;
+    /** Sets the listener that receives the drill's progress. */
+    public DatabaseDrill listener(DrillListener listener) {
+        this.listener = listener;
         return this;
     }
 
     /**
-     * Runs it, which takes about as long as its settings say and the servers need to start and to recover.
+     * Runs the drill. That takes about the configured duration, plus the time that the servers need to start and to recover.
      *
      * @throws InterruptedException if the thread is interrupted; nothing is left running then
      */
     public DatabaseResult run() throws InterruptedException {
         listener.onPhase("starting servers");
-        LoggerFactory.getILoggerFactory(); // which complains if two threads are the first to need it
+        LoggerFactory.getILoggerFactory(); // SLF4J warns if two threads initialize it at once
         CompletableFuture<DrillDatabase> starting =
                 CompletableFuture.supplyAsync(() -> DrillDatabase.start(settings.database(), subjects.size() + 1));
-        try (Scene scene = new Scene()) {
-            return scene.play(started(starting));
+        try (Execution execution = new Execution()) {
+            return execution.play(Waiter.join(starting));
         } finally {
             starting.thenAccept(DrillDatabase::close).exceptionally(e -> null).join();
         }
     }
 
-    private static DrillDatabase started(CompletableFuture<DrillDatabase> starting) {
-        try {
-            return starting.join();
-        } catch (CompletionException e) {
-            throw e.getCause() instanceof RuntimeException why ? why : e;
-        }
-    }
-
     /** The servers, the caches and the faults of one run. */
-    private final class Scene implements AutoCloseable {
-        private final DrilledServers servers;
-        private final List<CacheCrowd> crowds = new ArrayList<>();
-        /** Those of the caches, and last the writers without one. */
-        private final List<CacheCrowd> all = new ArrayList<>();
+    private final class Execution implements AutoCloseable {
+        private final DrilledServers servers =
+                DrilledServers.start(settings.topology(), settings.serverBin(), System::nanoTime, listener);
+        private final List<CacheRun> runs = new ArrayList<>();
+        /** The runs of the caches, and last the writers without a cache. */
+        private final List<CacheRun> all = new ArrayList<>();
 
-        private final List<Meddler> meddlers = new ArrayList<>();
-        private volatile long origin = System.nanoTime();
+        private final List<KeyDeleter> deleters = new ArrayList<>();
         private long sampled;
-        private long shown;
         private String version = "";
-
-        Scene() {
-            this.servers = DrilledServers.start(
-                    settings.topology(), settings.serverBin(), this::now, what -> listener.onFault(now(), what));
-        }
-
-        /** Nanoseconds since the first call. */
-        private long now() {
-            return System.nanoTime() - origin;
-        }
 
         DatabaseResult play(DrillDatabase database) throws InterruptedException {
             listener.onPhase("connecting caches");
             String redis = servers.deployment().uri();
             for (int i = 0; i < subjects.size(); i++) {
-                crowds.add(new CacheCrowd(subjects.get(i), i, database, this::now));
+                runs.add(new CacheRun(subjects.get(i), i, database, servers::now));
             }
-            CacheCrowd plain = new CacheCrowd(CachedSubject.NONE, subjects.size(), database, this::now);
-            all.addAll(crowds);
+            CacheRun plain = new CacheRun(CachedSubject.NONE, subjects.size(), database, servers::now);
+            all.addAll(runs);
             all.add(plain);
-            for (CacheCrowd crowd : all) {
-                connect(crowd, redis);
+            for (CacheRun run : all) {
+                connect(run, redis);
             }
             version = database.version();
-            Meddler meddler = new Meddler(
+            KeyDeleter deleter = new KeyDeleter(
                     redis,
                     subjects.stream().map(CachedSubject::prefix).toList(),
                     new DatabaseWorkload(settings.seed(), -1),
-                    this::now);
-            meddlers.add(meddler);
+                    servers::now);
+            deleters.add(deleter);
             listener.onPhase("running");
-            origin = System.nanoTime();
-            all.forEach(CacheCrowd::start);
-            meddler.start();
+            servers.startClock();
+            all.forEach(CacheRun::start);
+            deleter.start();
             Schedule schedule = settings.schedule();
-            FaultLoop faults = servers.faults(schedule, keySlots(), crowds.get(0)::answered);
+            FaultLoop faults = servers.faults(schedule, keySlots(), runs.get(0)::answered);
             long calmNanos = DatabaseWorkload.CALM.toNanos();
             DatabaseStriker striker = new DatabaseStriker(
                     settings,
                     fault -> {
                         database.suffer(fault);
                         plain.hurry();
-                        ours().forEach(CacheCrowd::hurry);
+                        ours().forEach(CacheRun::hurry);
                     },
-                    this::now,
+                    servers::now,
                     listener);
             try (striker) {
                 Runnable look = () -> {
-                    striker.tick(faults.windows(now()), faults.isDone());
-                    look(Math.max(now(), schedule.length().toNanos()) + calmNanos);
+                    striker.tick(faults.windows(servers.now()), faults.isDone());
+                    look(Math.max(servers.now(), schedule.length().toNanos()) + calmNanos);
                 };
                 servers.strike(faults, schedule.length(), look);
                 while (!striker.isDone()) {
-                    servers.strike(faults, Duration.ofNanos(now() + SAMPLE_NANOS), look);
+                    servers.strike(faults, Duration.ofNanos(servers.now() + SAMPLE_NANOS), look);
                 }
             }
-            long calm = now();
+            long calm = servers.now();
             servers.strike(faults, Duration.ofNanos(calm + calmNanos), () -> look(calm + calmNanos));
-            all.forEach(CacheCrowd::stop);
-            meddler.stop();
-            long end = now();
+            all.forEach(CacheRun::stop);
+            deleter.stop();
+            long end = servers.now();
             servers.recover(faults);
             listener.onPhase("waiting until all is quiet");
-            for (CacheCrowd crowd : all) {
-                crowd.settle();
+            for (CacheRun run : all) {
+                run.settle();
             }
             TimeUnit.MILLISECONDS.sleep(QUIET_MILLIS);
             listener.onPhase("judging");
             return result(faults, striker, plain, calm, end);
         }
 
-        private Stream<CacheCrowd> ours() {
-            return crowds.stream().filter(crowd -> !crowd.subject().isControl());
+        private Stream<CacheRun> ours() {
+            return runs.stream().filter(run -> !run.subject().isControl());
         }
 
-        private void connect(CacheCrowd crowd, String redis) throws InterruptedException {
+        private void connect(CacheRun run, String redis) throws InterruptedException {
             try {
-                crowd.connect(redis, settings.seed());
+                run.connect(redis, settings.seed());
             } catch (InterruptedException | RuntimeException e) {
                 throw e;
             } catch (Exception e) {
                 throw new IllegalStateException(
-                        "The cache \"" + crowd.subject().name() + "\" cannot begin: " + e.getMessage(), e);
+                        "The cache \"" + run.subject().name() + "\" cannot begin: " + e.getMessage(), e);
             }
         }
 
-        /** Asked of the servers, so that what a cache needs beside its values is moved too. */
+        /** Asks the servers for their keys, so that a cache's bookkeeping keys move too. */
         private Set<Integer> keySlots() {
             Set<Integer> slots = new TreeSet<>();
             for (LocalServer primary : servers.deployment().primaries()) {
@@ -193,42 +172,34 @@ public final class DatabaseDrill {
         }
 
         private void look(long length) {
-            long now = now();
+            long now = servers.now();
             if (now - sampled >= SAMPLE_NANOS) {
                 sampled = now;
-                crowds.forEach(CacheCrowd::sample);
+                runs.forEach(CacheRun::sample);
             }
-            if (now - shown >= SECOND) {
-                long since = now - shown;
-                shown = now;
-                listener.onProgress(new DrillListener.Progress(
-                        now,
-                        length,
-                        servers.witnesses().primaries(),
-                        crowds.stream().map(crowd -> crowd.since(since)).toList()));
-            }
+            servers.reportProgress(
+                    length, since -> runs.stream().map(run -> run.since(since)).toList());
         }
 
-        private DatabaseResult result(
-                FaultLoop faults, DatabaseStriker striker, CacheCrowd plain, long calm, long end) {
+        private DatabaseResult result(FaultLoop faults, DatabaseStriker striker, CacheRun plain, long calm, long end) {
             List<FaultWindow> windows = faults.windows(end);
             String problem = faults.problem() != null || servers.isWhole()
                     ? faults.problem()
                     : "The servers were not whole when all was quiet, so that the caches could not be read";
             Map<String, List<RecoveryChecker.Work>> work = new LinkedHashMap<>();
-            ours().forEach(crowd -> work.put(crowd.subject().name(), crowd.work()));
+            ours().forEach(run -> work.put(run.subject().name(), run.work()));
             List<DatabaseOutage> outages = RecoveryChecker.check(striker.strikes(), windows, plain.work(), work, end);
             List<CacheResult> caches = new ArrayList<>();
-            for (CacheCrowd crowd : crowds) {
-                String first = Stream.of(problem, striker.problem(), crowd.problem())
+            for (CacheRun run : runs) {
+                String first = Stream.of(problem, striker.problem(), run.problem())
                         .filter(Objects::nonNull)
                         .findFirst()
                         .orElse(null);
                 caches.add(CacheJudge.judge(
-                        crowd.subject(),
-                        crowd.history(),
-                        new CacheJudge.Surroundings(
-                                windows, calm, end, servers.witnesses().changes(), first, outages)));
+                        run.subject(),
+                        run.history(),
+                        new CacheJudge.Conditions(
+                                windows, calm, end, servers.observed().changes(), first, outages)));
             }
             List<String> running = new ArrayList<>(servers.description());
             running.add(1, version);
@@ -244,15 +215,15 @@ public final class DatabaseDrill {
                     DatabaseWorkload.description(),
                     servers.failovers(),
                     windows,
-                    servers.witnesses().lanes(end),
+                    servers.observed().lanes(end),
                     caches,
                     outages);
         }
 
         @Override
         public void close() {
-            meddlers.forEach(Meddler::close);
-            all.forEach(CacheCrowd::close);
+            deleters.forEach(KeyDeleter::close);
+            all.forEach(CacheRun::close);
             servers.close();
         }
     }

@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
  * @param topology what is drilled
  * @param seed of the schedule and the workload
  * @param duration how long the faults of Redis go on, 10 s to 1 h; in 20 s there are two faults at least
- * @param faults those to draw from
- * @param serverBin the redis-server or valkey-server to run; null for the one that comes along
+ * @param faults the faults to draw from
+ * @param serverBin the redis-server or valkey-server to run; null for the bundled one
  * @param database the database and its faults
  */
 public record DatabaseDrillSettings(
@@ -51,7 +51,7 @@ public record DatabaseDrillSettings(
         return new DatabaseDrillSettings(topology, seed, USUAL_DURATION, usual(topology), null);
     }
 
-    /** Those that strike a primary or move slots. A cache is not read from replicas. */
+    /** The faults that strike a primary or move slots. A cache does not read from replicas. */
     private static Set<FaultKind> usual(Topology topology) {
         Set<FaultKind> kinds = FaultKind.all(topology);
         kinds.removeIf(kind -> !kind.takesPrimary()
@@ -75,7 +75,7 @@ public record DatabaseDrillSettings(
         return new DatabaseDrillSettings(topology, seed, duration, others, serverBin, database);
     }
 
-    /** The same on other servers; null for those that come along. */
+    /** The same on other servers; null for the bundled ones. */
     public DatabaseDrillSettings withServerBin(@Nullable Path other) {
         return new DatabaseDrillSettings(topology, seed, duration, faults, other, database);
     }

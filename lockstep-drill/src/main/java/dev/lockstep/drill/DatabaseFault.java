@@ -20,7 +20,7 @@ public enum DatabaseFault {
         return name().toLowerCase(Locale.ROOT).replace('_', '-');
     }
 
-    /** From names that commas separate, or {@code none}. Throws an IllegalArgumentException for an unknown name. */
+    /** Reads names separated by commas, or {@code none}. Throws an IllegalArgumentException for an unknown name. */
     public static Set<DatabaseFault> parse(String list) {
         Set<DatabaseFault> faults = EnumSet.noneOf(DatabaseFault.class);
         if (!list.equals("none")) {

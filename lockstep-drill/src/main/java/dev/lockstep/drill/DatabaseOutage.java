@@ -9,7 +9,7 @@ import java.util.Map;
  *
  * @param healedNanos when the database accepted writes again
  * @param withoutCacheNanos when the writers without a cache were back
- * @param dueNanos when those with a cache had to be back: two seconds later, or two seconds after another fault that came between
+ * @param dueNanos when the writers with a cache had to be back: two seconds later, or two seconds after a fault that intervened
  * @param backNanos when the writers of each of Lockstep's caches were back, by its name
  */
 public record DatabaseOutage(
@@ -20,14 +20,14 @@ public record DatabaseOutage(
         long dueNanos,
         Map<String, Long> backNanos) {
 
-    /** Not before the end of the drill. */
+    /** The time of an event that did not happen before the drill ended. */
     public static final long NEVER = CacheHistory.NEVER;
 
     public DatabaseOutage {
         backNanos = Collections.unmodifiableMap(new LinkedHashMap<>(backNanos));
     }
 
-    /** Whether no other fault put off the time at which writers had to be back. */
+    /** Whether no other fault postponed the time at which writers had to be back. */
     public boolean isAlone() {
         return dueNanos - withoutCacheNanos == RecoveryChecker.ALLOWED;
     }
@@ -38,7 +38,7 @@ public record DatabaseOutage(
     }
 
     String title() {
-        return kind.what() + " at " + Evidence.at(fromNanos);
+        return kind.what() + " at " + EvidenceText.at(fromNanos);
     }
 
     /** One sentence with all its times. */

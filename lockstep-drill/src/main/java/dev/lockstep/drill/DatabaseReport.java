@@ -61,11 +61,7 @@ public final class DatabaseReport {
                 .text("lead", result.controls())
                 .text("about", about())
                 .markup("tiles", tiles())
-                .markup("timeline", TimelinePicture.of(result))
-                .markup("readout", "\n<p id=\"readout\">Point at the picture to read it.</p>\n")
-                .markup("script", "<script>\n" + Page.resource("report.js") + "</script>\n")
-                .markup("legend", legend())
-                .markup("faults", Page.faults(result.faults()))
+                .timeline(TimelinePicture.of(result), marks(), result.faults())
                 .markup("table", Page.table(names(), result.rows(), DatabaseReport::meaning))
                 .text("meaning", MEANING)
                 .markup("evidence", evidence())
@@ -85,7 +81,7 @@ public final class DatabaseReport {
     }
 
     private String tiles() {
-        Svg tiles = new Svg();
+        Markup tiles = new Markup();
         tile(tiles, Disagreement.OLD_READ);
         tile(tiles, Disagreement.LEFT_OLD);
         tile(
@@ -99,13 +95,13 @@ public final class DatabaseReport {
         return tiles.toString();
     }
 
-    private void tile(Svg tiles, Disagreement what) {
+    private void tile(Markup tiles, Disagreement what) {
         String title = what.title().substring(0, 1).toUpperCase(Locale.ROOT)
                 + what.title().substring(1);
         tile(tiles, title, cache -> VerdictTable.number(DatabaseResult.found(cache, what)));
     }
 
-    private void tile(Svg tiles, String title, Function<CacheResult, String> figure) {
+    private void tile(Markup tiles, String title, Function<CacheResult, String> figure) {
         Page.tile(tiles, title, names(), result.caches().stream().map(figure).toList());
     }
 
@@ -113,11 +109,10 @@ public final class DatabaseReport {
         return result.caches().stream().map(CacheResult::name).toList();
     }
 
-    private static String legend() {
-        Svg legend = new Svg();
-        Page.timeline(legend);
+    private static Markup marks() {
+        Markup legend = new Markup();
         Page.colour(legend, "var(--bad)", "below the line: calls failed; above: cache and database disagreed");
-        return legend.toString();
+        return legend;
     }
 
     private static String meaning(String title) {
@@ -130,7 +125,7 @@ public final class DatabaseReport {
     }
 
     private String evidence() {
-        Svg text = new Svg();
+        Markup text = new Markup();
         if (!result.outages().isEmpty()) {
             list(
                     text,
@@ -178,7 +173,7 @@ public final class DatabaseReport {
         return text.toString();
     }
 
-    private static void list(Svg text, String open, String title, String count, List<String> lines) {
+    private static void list(Markup text, String open, String title, String count, List<String> lines) {
         text.add("<details" + open + "><summary>%s <span>%s</span></summary>", title, count);
         if (!lines.isEmpty()) {
             text.add("<ul>");
@@ -189,7 +184,7 @@ public final class DatabaseReport {
     }
 
     private String settings() {
-        Svg text = new Svg();
+        Markup text = new Markup();
         Page.list(text, "Servers", result.servers());
         Page.list(text, "Load", result.load());
         result.caches().forEach(cache -> Page.list(text, cache.name(), cache.settings()));

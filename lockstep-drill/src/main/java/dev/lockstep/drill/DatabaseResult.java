@@ -12,10 +12,10 @@ import java.util.stream.Collectors;
  * What happened in one drill of caches beside a database, as data. {@link DatabaseReport} shows it.
  *
  * @param lengthNanos from the first call to the last
- * @param servers what runs and what of its settings is not a default, one line each
- * @param load what the caches were asked, one line each
+ * @param servers the servers and their settings that are not defaults, one line each
+ * @param load a description of the caches' load, one line each
  * @param failovers how often another node became primary
- * @param caches those of Lockstep first, controls after them
+ * @param caches Lockstep's caches, and then the controls
  * @param outages the faults of the database; {@code faults} has those of Redis
  */
 public record DatabaseResult(
@@ -29,7 +29,7 @@ public record DatabaseResult(
         List<CacheResult> caches,
         List<DatabaseOutage> outages) {
 
-    /** The title of the row that counts what {@link CacheResult.Figures#allowed} does. */
+    /** The title of the row that shows {@link CacheResult.Figures#allowed}. */
     static final String ALLOWED = "old reads that are allowed";
 
     /** Each fault of the database fails calls in many ways; the report has them all. */
@@ -67,7 +67,7 @@ public record DatabaseResult(
         return caches.stream().filter(cache -> !cache.isControl()).toList();
     }
 
-    /** The worst of those of Lockstep's caches, with the reasons of each. */
+    /** The worst verdict of Lockstep's caches, with the reasons of each. */
     public Verdict verdict() {
         List<CacheResult> ours = ours();
         for (Verdict.Kind kind : List.of(Verdict.Kind.INVALID, Verdict.Kind.UNKNOWN)) {
@@ -105,7 +105,7 @@ public record DatabaseResult(
                 : " Writers were back in time after " + Headline.count(outages.size(), "fault") + " of the database.";
     }
 
-    /** The most by which its writers were later, after the faults that came alone and those that it failed. */
+    /** The longest extra delay of the cache's writers, over the faults that came alone and those after which they were late. */
     private String later(CacheResult cache) {
         long most = -1;
         for (DatabaseOutage outage : outages) {
@@ -120,7 +120,7 @@ public record DatabaseResult(
         return most < 0 ? "-" : VerdictTable.millis(most);
     }
 
-    /** What the controls met, in a sentence each. */
+    /** The result of each control, in one sentence. */
     public String controls() {
         return caches.stream()
                 .filter(CacheResult::isControl)
@@ -139,24 +139,12 @@ public record DatabaseResult(
     /** The result as rows of a table, the verdicts first: a cell for each cache. */
     public List<VerdictTable.Row> rows() {
         List<VerdictTable.Row> rows = new ArrayList<>();
-        rows.add(new VerdictTable.Row(
-                "verdict",
-                cells(cache -> cache.verdict().kind().name()),
-                caches.stream()
-                        .map(cache -> cache.verdict().kind() == Verdict.Kind.INVALID)
-                        .toList()));
+        rows.add(VerdictTable.verdicts(caches, CacheResult::verdict));
         for (Disagreement what : Disagreement.values()) {
-            rows.add(new VerdictTable.Row(
-                    what.title(),
-                    cells(cache -> VerdictTable.number(found(cache, what))),
-                    caches.stream().map(cache -> found(cache, what) > 0).toList()));
+            rows.add(VerdictTable.counts(what.title(), caches, cache -> found(cache, what)));
         }
-        rows.add(new VerdictTable.Row(
-                BACK,
-                cells(this::later),
-                caches.stream()
-                        .map(cache -> outages.stream().anyMatch(outage -> outage.isLate(cache.name())))
-                        .toList()));
+        rows.add(VerdictTable.row(
+                BACK, caches, this::later, cache -> outages.stream().anyMatch(outage -> outage.isLate(cache.name()))));
         rows.add(plain(ALLOWED, figures -> VerdictTable.number(figures.allowed())));
         rows.add(plain("reads", figures -> VerdictTable.number(figures.reads())));
         rows.add(plain("  from Redis", figures -> percent(figures.hits())));
@@ -164,9 +152,7 @@ public record DatabaseResult(
         rows.add(plain(FROM_REPLICA, figures -> VerdictTable.number(figures.fromReplica())));
         rows.add(plain("transactions committed", figures -> VerdictTable.number(figures.commits())));
         rows.add(plain("calls failed", figures -> VerdictTable.number(figures.failed())));
-        rows.add(plain(
-                "the cache's part of a commit, median",
-                figures -> millis(figures.part().median())));
+        rows.add(plain(PART, figures -> millis(figures.part().median())));
         rows.add(plain(
                 "  99% outside of faults", figures -> millis(figures.part().p99())));
         rows.add(plain("  longest", figures -> millis(figures.part().longest())));
@@ -181,17 +167,10 @@ public record DatabaseResult(
     }
 
     private VerdictTable.Row plain(String title, Function<CacheResult.Figures, String> cell) {
-        return new VerdictTable.Row(
-                title,
-                cells(cache -> cell.apply(cache.figures())),
-                caches.stream().map(cache -> false).toList());
+        return VerdictTable.row(title, caches, cache -> cell.apply(cache.figures()), cache -> false);
     }
 
-    private List<String> cells(Function<CacheResult, String> cell) {
-        return caches.stream().map(cell).toList();
-    }
-
-    /** A share from 0 to 1; less than 0 if there was nothing to share. */
+    /** Formats a share from 0 to 1. A negative share means that there was nothing to count. */
     static String percent(double share) {
         return share < 0 ? "-" : String.format(Locale.ROOT, "%.1f%%", share * 100);
     }
@@ -224,7 +203,7 @@ public record DatabaseResult(
         return text.toString();
     }
 
-    /** Failures by what was told, the most frequent first. */
+    /** Failures by their reason, the most frequent first. */
     static List<String> failures(Map<String, Long> failures) {
         return failures.entrySet().stream()
                 .sorted(Map.Entry.<String, Long>comparingByValue().reversed().thenComparing(Map.Entry.comparingByKey()))

@@ -8,9 +8,9 @@ import org.jspecify.annotations.Nullable;
  * Which database a drill of caches starts, what happens to it, and which caches share it.
  *
  * @param faults may be empty
- * @param databaseBin the server of MariaDB or MySQL; null for the PostgreSQL that comes along
+ * @param databaseBin the server of MariaDB or MySQL; null for the bundled PostgreSQL
  * @param driver the jar of its JDBC driver; null if that is on the class path
- * @param pgpoolBin Pgpool-II, to stand in front of PostgreSQL; null for none
+ * @param pgpoolBin the Pgpool-II to run in front of PostgreSQL; null for none
  * @param olderRelease the {@code lockstep.jar} of an older release, which then makes the tables and runs one of the two processes of
  *     each of Lockstep's caches; null for none
  * @param controls whether the usual ways to evict run beside Lockstep's caches

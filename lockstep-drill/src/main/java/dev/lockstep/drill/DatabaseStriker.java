@@ -16,17 +16,17 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Causes the faults of the database: one beside every second fault of Redis, and two alone when those of Redis are over.
+ * Causes the faults of the database: one during every second fault of Redis, and two alone when those of Redis are over.
  *
  * <p>The kinds take turns, so each drill meets all of them. Each fault runs in a thread of its own, because the drill's thread must
- * go on with Redis.
+ * keep handling Redis.
  */
 final class DatabaseStriker implements AutoCloseable {
     private static final int ALONE = 2;
     /** Longer than writers may take, so that the next fault does not excuse them. */
     private static final long PAUSE = 2 * RecoveryChecker.ALLOWED;
 
-    /** A fault that is due so long after that of Redis with this number has begun. */
+    /** A database fault that is due {@code nanos} after the Redis fault with this number has begun. */
     private record Beside(int fault, long nanos) {}
 
     private final List<DatabaseFault> kinds;
@@ -50,17 +50,17 @@ final class DatabaseStriker implements AutoCloseable {
         kinds = order(settings.database().faults(), settings.seed());
         if (!kinds.isEmpty()) {
             alone = ALONE;
-            DatabaseWorkload luck = new DatabaseWorkload(settings.seed(), -2);
+            DatabaseWorkload workload = new DatabaseWorkload(settings.seed(), -2);
             List<Schedule.Step> steps = settings.schedule().steps();
             for (int i = 0; i < steps.size(); i += 2) {
                 // Every second seed takes the other half: the first fault of Redis is always of the same kind.
                 int step = Math.min(i + Math.floorMod(settings.seed(), 2), steps.size() - 1);
-                beside.add(new Beside(step, TimeUnit.MILLISECONDS.toNanos(luck.faultMillis())));
+                beside.add(new Beside(step, TimeUnit.MILLISECONDS.toNanos(workload.faultMillis())));
             }
         }
     }
 
-    /** Six seeds in a row have all orders of three kinds. */
+    /** Any six consecutive seeds cover all orders of three kinds. */
     static List<DatabaseFault> order(Set<DatabaseFault> faults, long seed) {
         List<DatabaseFault> order = new ArrayList<>(new TreeSet<>(faults));
         Collections.rotate(order, Math.floorMod(seed, 6));
@@ -70,7 +70,7 @@ final class DatabaseStriker implements AutoCloseable {
         return order;
     }
 
-    /** To be called many times a second. */
+    /** Call this many times a second. */
     void tick(List<FaultWindow> ofRedis, boolean redisIsDone) {
         long now = clock.getAsLong();
         if (!redisIsDone) {
@@ -113,18 +113,18 @@ final class DatabaseStriker implements AutoCloseable {
                 || (running == null && alone == 0 && clock.getAsLong() >= databaseQuiet - RecoveryChecker.ALLOWED);
     }
 
-    /** None if one has failed, since that may have held up any writer. */
+    /** The injected faults; empty if one failed, since that may have held up any writer. */
     List<Strike> strikes() {
         return problem == null ? strikes : List.of();
     }
 
-    /** Why a fault could not be done; null if all went well. */
+    /** Why a fault could not be injected; null if all went well. */
     @Nullable
     String problem() {
         return problem;
     }
 
-    /** Waits for the fault that is under way, which would else start a server after the end of the drill. */
+    /** Waits for the running fault, which could otherwise start a server after the drill has ended. */
     @Override
     public void close() {
         if (running != null) {

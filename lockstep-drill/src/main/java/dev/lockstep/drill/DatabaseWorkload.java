@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.SplittableRandom;
 import java.util.TreeSet;
 
-/** Decides what somebody does next to a cache and its database, from a seed and nothing else. Its size is fixed. */
+/** Chooses a thread's next action on a cache and its database, from a seed alone. The size of the load is fixed. */
 final class DatabaseWorkload {
     static final int PROCESSES = 2;
     static final int READERS = 4;
@@ -15,7 +15,7 @@ final class DatabaseWorkload {
     static final int TRANSACTIONS_PER_SECOND = 1;
     static final int DELETIONS_PER_SECOND = 4;
 
-    /** How long the caches are used after the last fault. How fast they are is told of this time: the JVM is warm then. */
+    /** How long the caches are used after the last fault. Their speed is measured in this period, when the JVM is warm. */
     static final Duration CALM = Duration.ofSeconds(4);
 
     private static final int HOT = 8;
@@ -25,7 +25,7 @@ final class DatabaseWorkload {
 
     /** How a transaction ends. */
     enum End {
-        /** Its writer does all that is to be done. */
+        /** The writer commits and notifies the cache. */
         DONE,
         /** Its connection is lost just before the commit. */
         LOST,
@@ -37,7 +37,7 @@ final class DatabaseWorkload {
      * One transaction.
      *
      * @param workMillis how long it takes after its changes
-     * @param commitMillis how much later than it should the commit comes, after all is prepared
+     * @param commitMillis an extra delay between the preparations and the commit
      */
     record Transaction(Caching.Changed changed, long workMillis, long commitMillis, End end) {}
 
@@ -76,7 +76,7 @@ final class DatabaseWorkload {
         return random.nextInt(20) == 0 ? rows(TOGETHER) : List.of(row());
     }
 
-    /** In their order, so that no two transactions wait for each other. */
+    /** The rows are sorted, so that transactions cannot deadlock. */
     private List<Integer> rows(int count) {
         TreeSet<Integer> rows = new TreeSet<>();
         while (rows.size() < count) {
@@ -96,13 +96,13 @@ final class DatabaseWorkload {
         return new Transaction(new Caching.Changed(rows, all), work, commit, end);
     }
 
-    /** How much longer than it should a load takes after it has read the row. Several threads may ask. */
+    /** The extra delay of a load after it has read its row. Several threads may call this. */
     synchronized long loadMillis() {
         int luck = random.nextInt(400);
         return luck == 0 ? 600 + random.nextInt(300) : luck <= 20 ? 1 + random.nextInt(30) : 0;
     }
 
-    /** How long after the begin of a fault of Redis one of the database begins. */
+    /** The delay between the start of a Redis fault and the start of a database fault. */
     long faultMillis() {
         return random.nextInt(2_000);
     }

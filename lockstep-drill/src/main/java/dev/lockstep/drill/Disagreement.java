@@ -37,9 +37,9 @@ public enum Disagreement {
     }
 
     /**
-     * What was found of it.
+     * The occurrences of one kind of disagreement.
      *
-     * @param judged how much could be judged
+     * @param judged how many reads or rows could be judged
      * @param found every occurrence, in the order of time
      */
     public record Finding(Disagreement what, long judged, List<Occurrence> found) {

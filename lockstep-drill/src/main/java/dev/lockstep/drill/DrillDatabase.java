@@ -41,7 +41,7 @@ final class DrillDatabase implements AutoCloseable {
         }
     }
 
-    /** Starts them on free ports. */
+    /** Starts the servers on free ports. */
     static DrillDatabase start(DatabaseSetup setup, int caches) {
         DrillDatabase database = new DrillDatabase(setup);
         try {
@@ -53,7 +53,7 @@ final class DrillDatabase implements AutoCloseable {
         }
     }
 
-    /** Behind a proxy, because DriverManager gives a caller only drivers whose class the caller can load. */
+    /** Registers the jar's drivers behind proxies, because DriverManager offers only drivers whose class the caller can load. */
     private static synchronized void register(Path jar) {
         if (DRIVERS.contains(jar)) {
             return;
@@ -75,7 +75,7 @@ final class DrillDatabase implements AutoCloseable {
     private void createTables(int caches) {
         try {
             Class<?> release = older == null ? CachedDatabase.class : older.its(CachedDatabase.class);
-            String script = Reflection.call(release, "migration", Pool.none(url()))
+            String script = Reflection.call(release, "migration", DataSources.none(url()))
                     .toString()
                     .replaceAll("(?m)^--.*$", "");
             List<String> statements = new ArrayList<>(List.of(script.split(";", -1)));
@@ -104,7 +104,7 @@ final class DrillDatabase implements AutoCloseable {
         return pair.url();
     }
 
-    /** A connection straight to the primary, for the truth. */
+    /** A direct connection to the primary, which has the true values. */
     Connection primary() throws SQLException {
         return DriverManager.getConnection(pair.primary().url(DatabasePair.DATABASE));
     }
@@ -118,7 +118,7 @@ final class DrillDatabase implements AutoCloseable {
         }
     }
 
-    /** What runs, such as {@code PostgreSQL 14.22}. */
+    /** The product and its version, such as {@code PostgreSQL 14.22}. */
     String version() {
         try (Connection connection = primary()) {
             return connection.getMetaData().getDatabaseProductName() + " "

@@ -2,28 +2,28 @@ package dev.lockstep.drill;
 
 import java.util.List;
 
-/** Told how a drill goes on while it runs. Called from the thread that runs it; times are nanoseconds since the first call. */
+/** Receives the progress of a drill, on the thread that runs the drill. Times are nanoseconds since the first call. */
 public interface DrillListener {
 
-    /** Something else begins, such as {@code starting servers}. */
+    /** A new phase begins, such as {@code starting servers}. */
     default void onPhase(String what) {}
 
-    /** A fault was done, or what it had broken is whole again. */
+    /** A fault was injected, or the deployment has recovered from one. */
     default void onFault(long atNanos, String what) {}
 
-    /** About once a second while the workload runs. */
+    /** Called about once a second while the workload runs. */
     default void onProgress(Progress progress) {}
 
     /**
-     * About once a second while a copy is drilled.
+     * Called about once a second during a copy drill.
      *
-     * @param how the copy stands, in words
+     * @param how the state of the copy, in words
      * @param writesPerSecond what the source acknowledged
      */
     default void onCopy(long atNanos, String how, long writesPerSecond) {}
 
     /**
-     * How the workload stands.
+     * The current state of the workload.
      *
      * @param primaries the name of each shard's primary, or {@code none}
      */
@@ -35,7 +35,7 @@ public interface DrillListener {
     }
 
     /**
-     * What one client did since the last time.
+     * What one client did since the last report.
      *
      * @param perSecond successful calls per second
      * @param failed calls that ended with an exception
@@ -43,12 +43,12 @@ public interface DrillListener {
      */
     record Calls(String client, long perSecond, long failed, long unconfirmed) {
 
-        /** Of a client that asks for no replicas. */
+        /** For a client that makes no durable writes. */
         public Calls(String client, long perSecond, long failed) {
             this(client, perSecond, failed, 0);
         }
 
-        /** Failed calls without what their callers had asked to be told. */
+        /** The failed calls, without durable writes that were only unconfirmed. */
         public long callsFailed() {
             return failed - unconfirmed;
         }

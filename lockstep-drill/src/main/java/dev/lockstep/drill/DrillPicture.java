@@ -8,9 +8,9 @@ import java.util.function.IntPredicate;
 import java.util.stream.Collectors;
 
 /**
- * One drill as a picture that stands alone, for a README or the record of an incident: when each client could write, which
- * reads missed its own writes, and three figures. An SVG without scripts and fonts, readable in light and dark; what has the
- * class {@code wide} is left out on small screens.
+ * One drill as a picture that stands alone, for a README or the record of an incident: when each client could write, which reads
+ * missed its own writes, and three figures. An SVG without scripts and fonts, readable in light and dark; small screens hide the
+ * elements of the class {@code wide}.
  */
 public final class DrillPicture {
     private static final double WIDTH = 800;
@@ -24,18 +24,18 @@ public final class DrillPicture {
     private static final double LANES = 2 * LANE + GAP;
     private static final double CLIENT = 94;
 
-    /** In buckets; a shorter time without a call says nothing. */
+    /** The shortest gap that is drawn, in buckets. A shorter time without a call means nothing. */
     private static final int SHORTEST_GAP = 2;
 
     /**
-     * What one client met.
+     * One figure of one client.
      *
      * @param mark how the lanes show it; empty if they do not
      */
     private record Figure(String mark, String number, String words) {}
 
     private final DrillResult result;
-    private final Svg svg = new Svg();
+    private final Markup svg = new Markup();
     private final TimeAxis axis;
     private final FaultLabels labels;
     private final double top;
@@ -106,7 +106,7 @@ public final class DrillPicture {
         return svg.add("</svg>").toString();
     }
 
-    /** What the picture says, in sentences. */
+    /** The picture's text alternative. */
     private String description() {
         String faults = result.faults().stream()
                 .map(fault -> fault.kind().inShort() + " at " + seconds(fault.fromNanos()))
@@ -130,7 +130,7 @@ public final class DrillPicture {
                 MARGIN, "Both clients at once, on the same servers. A stale read misses the client's own write.");
     }
 
-    /** A line through the lanes of every client, from below the fault's name on. */
+    /** Draws a line from below the fault's name through the rows of every client. */
     private void line(FaultLabels.Label label) {
         double x = axis.x(label.fault().fromNanos());
         for (int i = 0; i < result.clients().size(); i++) {
@@ -143,7 +143,7 @@ public final class DrillPicture {
         }
     }
 
-    /** The fault's name, on a ground that hides the lines of names above it. */
+    /** Draws the fault's name on a background that hides the lines of the names above it. */
     private void name(FaultLabels.Label label) {
         double y = baseline(label);
         svg.add(
@@ -187,7 +187,7 @@ public final class DrillPicture {
         }
     }
 
-    /** When such calls succeeded, and when none did. */
+    /** Draws when these calls succeeded, and the gaps in which none did. */
     private void lane(String kind, String name, double y, Throughput calls, List<Integer> succeeded) {
         svg.add("<text class=\"wide\" x=\"%.1f\" y=\"%.1f\" text-anchor=\"end\">%s</text>", LEFT - 10, y + 13, name);
         rect(kind, LEFT, RIGHT, y);

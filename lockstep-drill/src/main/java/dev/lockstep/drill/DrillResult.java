@@ -7,7 +7,7 @@ import java.util.List;
  *
  * @param lengthNanos from the first call to the last
  * @param failovers how often another node became primary
- * @param servers what runs and what of its settings is not a default, one line each
+ * @param servers the servers and their settings that are not defaults, one line each
  * @param clients the client that the drill is about first, controls after it
  */
 public record DrillResult(
@@ -26,7 +26,7 @@ public record DrillResult(
         clients = List.copyOf(clients);
     }
 
-    /** Of the client that the drill is about. */
+    /** The verdict on the client under test. */
     public Verdict verdict() {
         return clients.get(0).verdict();
     }

@@ -17,8 +17,8 @@ import org.jspecify.annotations.Nullable;
  * @param isStory whether the schedule is the {@link #story}, not drawn from the seed
  * @param duration from the first call to the last, 5 s to 1 h; about 70 bytes are kept per call
  * @param faults the faults that a random schedule draws from
- * @param load how much each client is asked
- * @param serverBin the redis-server or valkey-server to run; null for the one that comes along
+ * @param load the load on each client
+ * @param serverBin the redis-server or valkey-server to run; null for the bundled one
  */
 public record DrillSettings(
         Topology topology,
@@ -56,7 +56,7 @@ public record DrillSettings(
     }
 
     /**
-     * How much each client is asked.
+     * The load on each client.
      *
      * @param threads per client, 4 to 256
      * @param rate calls per second and client, all threads together, 10 to 100,000
@@ -101,7 +101,7 @@ public record DrillSettings(
         return new DrillSettings(topology, seed, false, Duration.ofMinutes(1), usualFaults(topology), Load.USUAL, null);
     }
 
-    /** All but the one that caches are drilled with: a seed goes on to mean the same faults. */
+    /** All faults except the one that was added for database drills, so that each seed keeps its schedule. */
     private static Set<FaultKind> usualFaults(Topology topology) {
         Set<FaultKind> kinds = FaultKind.all(topology);
         kinds.remove(FaultKind.LOSE_WRITES);
@@ -128,7 +128,7 @@ public record DrillSettings(
         return new DrillSettings(topology, seed, isStory, duration, faults, other, serverBin);
     }
 
-    /** The same on other servers; null for those that come along. */
+    /** The same on other servers; null for the bundled ones. */
     public DrillSettings withServerBin(@Nullable Path other) {
         return new DrillSettings(topology, seed, isStory, duration, faults, load, other);
     }

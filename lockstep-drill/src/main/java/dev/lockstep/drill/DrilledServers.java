@@ -8,55 +8,53 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
+import java.util.function.LongFunction;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** The Redis servers of a drill: started on 127.0.0.1, watched, struck as a schedule says, and whole again at the end. */
+/** The Redis servers of a drill, with its clock. It starts and observes them, injects the faults, and waits for recovery. */
 final class DrilledServers implements AutoCloseable {
     private static final long TICK_NANOS = 20_000_000;
+    private static final long SECOND = 1_000_000_000;
     private static final long PATIENCE_NANOS = 60_000_000_000L;
 
     private final DrillSettings.Topology topology;
     private final LocalDeployment deployment;
-    private final LongSupplier clock;
-    private final Consumer<String> progress;
-    private final Witnesses witnesses;
-    private final Watch watch;
-    private final Shepherd shepherd;
+    private final LongSupplier nanoTime;
+    private final DrillListener listener;
+    private final ObservedShards observed;
+    private final ServerPoller poller;
+    private final StrayReplicas strayReplicas;
     private final Placement placement;
+    private volatile long origin;
+    private long shown;
 
     private DrilledServers(
             DrillSettings.Topology topology,
             LocalDeployment deployment,
-            LongSupplier clock,
-            Consumer<String> progress) {
+            LongSupplier nanoTime,
+            DrillListener listener) {
         this.topology = topology;
         this.deployment = deployment;
-        this.clock = clock;
-        this.progress = progress;
-        this.witnesses = new Witnesses(Schedule.shards(topology));
-        this.watch = new Watch(deployment, witnesses, clock);
-        this.shepherd = new Shepherd(deployment, witnesses, progress);
-        this.placement = SlotOwners.number(deployment, witnesses);
+        this.nanoTime = nanoTime;
+        this.origin = nanoTime.getAsLong();
+        this.listener = listener;
+        this.observed = new ObservedShards(Schedule.shards(topology));
+        this.poller = new ServerPoller(deployment, observed, this::now);
+        this.strayReplicas = new StrayReplicas(deployment, observed, this::reportFault);
+        this.placement = SlotOwners.number(deployment, observed);
     }
 
-    /**
-     * Starts them.
-     *
-     * @param serverBin null for the server that comes along
-     * @param clock nanoseconds since the first call
-     * @param progress told of each fault
-     */
+    /** @param serverBin null for the bundled server */
     static DrilledServers start(
-            DrillSettings.Topology topology, @Nullable Path serverBin, LongSupplier clock, Consumer<String> progress) {
+            DrillSettings.Topology topology, @Nullable Path serverBin, LongSupplier nanoTime, DrillListener listener) {
         LocalRedis plan = plan(topology).password("drill").links(true);
         if (serverBin != null) {
             plan.serverBin(serverBin);
         }
         LocalDeployment deployment = plan.start();
         try {
-            return new DrilledServers(topology, deployment, clock, progress);
+            return new DrilledServers(topology, deployment, nanoTime, listener);
         } catch (RuntimeException e) {
             deployment.close();
             throw e;
@@ -67,8 +65,8 @@ final class DrilledServers implements AutoCloseable {
         return switch (topology) {
             case SENTINEL -> LocalRedis.sentinel().replicas(2);
             case CLUSTER ->
-                // A primary that is replaced while slots leave it follows anybody only if it may migrate, and then
-                // perhaps a primary of another shard, from which Shepherd fetches it. The barrier keeps all others.
+                // A primary that is replaced while slots leave it becomes a replica only if it may migrate. It may then
+                // follow another shard, and StrayReplicas sends it back. The barrier keeps other replicas in place.
                 LocalRedis.cluster()
                         .shards(Schedule.shards(topology))
                         .replicas(1)
@@ -77,12 +75,36 @@ final class DrilledServers implements AutoCloseable {
         };
     }
 
+    /** Sets the drill's clock to zero, just before the first call. */
+    void startClock() {
+        origin = nanoTime.getAsLong();
+    }
+
+    /** Nanoseconds since the first call. */
+    long now() {
+        return nanoTime.getAsLong() - origin;
+    }
+
+    private void reportFault(String what) {
+        listener.onFault(now(), what);
+    }
+
+    /** Reports progress once a second at most. {@code calls} gets the nanoseconds since the last report. */
+    void reportProgress(long length, LongFunction<List<DrillListener.Calls>> calls) {
+        long now = now();
+        if (now - shown >= SECOND) {
+            long since = now - shown;
+            shown = now;
+            listener.onProgress(new DrillListener.Progress(now, length, observed.primaries(), calls.apply(since)));
+        }
+    }
+
     LocalDeployment deployment() {
         return deployment;
     }
 
-    Witnesses witnesses() {
-        return witnesses;
+    ObservedShards observed() {
+        return observed;
     }
 
     Placement placement() {
@@ -90,47 +112,47 @@ final class DrilledServers implements AutoCloseable {
     }
 
     /**
-     * What carries out a schedule.
+     * Creates the loop that carries out a schedule.
      *
      * @param keySlots the slots in which the workload has keys
      * @param calls how many calls have been answered until now
      */
     FaultLoop faults(Schedule schedule, Set<Integer> keySlots, LongSupplier calls) {
-        Ground ground = new Ground(deployment, witnesses, placement, keySlots, clock);
-        return new FaultLoop(ground, watch, schedule, calls, progress);
+        FaultContext context = new FaultContext(deployment, observed, placement, keySlots, this::now);
+        return new FaultLoop(context, poller, schedule, calls, this::reportFault);
     }
 
-    /** Does all that is due, for so long, and until all faults are over. */
+    /** Injects the faults that are due, until the given time has passed and all faults are over. */
     void strike(FaultLoop faults, Duration length, Runnable meanwhile) throws InterruptedException {
-        while (clock.getAsLong() < length.toNanos() || !faults.isDone()) {
-            watch.tick();
-            shepherd.tick();
-            faults.tick(clock.getAsLong());
+        while (now() < length.toNanos() || !faults.isDone()) {
+            poller.tick();
+            strayReplicas.tick();
+            faults.tick(now());
             meanwhile.run();
             pause();
         }
     }
 
-    /** Heals what is not healed yet. Returns when the deployment is whole, or will not be. */
+    /** Heals the remaining faults. Returns when the deployment has recovered, or the time for that is up. */
     void recover(FaultLoop faults) throws InterruptedException {
-        faults.healAll(clock.getAsLong());
-        long patience = clock.getAsLong() + PATIENCE_NANOS;
-        while (!watch.isWhole() && clock.getAsLong() < patience) {
-            watch.tick();
-            shepherd.tick();
+        faults.healAll(now());
+        long patience = now() + PATIENCE_NANOS;
+        while (!poller.isWhole() && now() < patience) {
+            poller.tick();
+            strayReplicas.tick();
             pause();
         }
     }
 
     boolean isWhole() {
-        return watch.isWhole();
+        return poller.isWhole();
     }
 
     private static void pause() throws InterruptedException {
         TimeUnit.NANOSECONDS.sleep(TICK_NANOS);
     }
 
-    /** What runs and what of its settings is not a default, one line each. */
+    /** The servers and their settings that are not defaults, one line each. */
     List<String> description() {
         List<String> lines = new ArrayList<>(
                 List.of(deployment.serverVersion(), shape() + ", and a proxy before each of them for faults of links"));
@@ -147,14 +169,14 @@ final class DrilledServers implements AutoCloseable {
 
     /** How often another node became primary. */
     int failovers() {
-        return (int) witnesses.changes().stream()
+        return (int) observed.changes().stream()
                 .filter(change -> !change.from().equals(change.to()))
                 .count();
     }
 
     @Override
     public void close() {
-        watch.close();
+        poller.close();
         deployment.close();
     }
 }

@@ -11,8 +11,8 @@ import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
 /**
- * A primary of the source that comes back without any data. The copier must remove nothing from the target and end with an error,
- * also after a restart, until the loss is accepted. The writer rests meanwhile, so that the target's contents are known.
+ * A primary of the source that comes back without any data. The copier must remove nothing from the target and end with an error, also
+ * after a restart, until the loss is accepted. The writer pauses meanwhile, so that the target's contents are known.
  */
 final class EmptySource {
 
@@ -28,26 +28,26 @@ final class EmptySource {
     private final CopySource source;
     private final CopySide target;
     private final Copier copier;
-    private final Patience patience;
+    private final Waiter waiter;
     private final LongSupplier wallClock;
     private final List<CopyResult.Judged> findings = new ArrayList<>();
 
     /** @param wallClock milliseconds since 1970 */
-    EmptySource(CopySource source, CopySide target, Copier copier, Patience patience, LongSupplier wallClock) {
+    EmptySource(CopySource source, CopySide target, Copier copier, Waiter waiter, LongSupplier wallClock) {
         this.source = source;
         this.target = target;
         this.copier = copier;
-        this.patience = patience;
+        this.waiter = waiter;
         this.wallClock = wallClock;
     }
 
-    /** What the target did not keep, for each time that it was done. */
+    /** What the target lost, for each time that this fault was injected. */
     List<CopyResult.Judged> findings() {
         return List.copyOf(findings);
     }
 
     /**
-     * Does it, looks at the target, gives the source its first keys once more, accepts the loss, and lets the writes go on.
+     * Empties the primary and checks the target. Then refills the source, accepts the loss, and resumes the writes.
      *
      * @throws IllegalStateException if the target did not hold everything before
      */
@@ -56,18 +56,19 @@ final class EmptySource {
         writer.rest();
         try {
             Map<String, Held> before = CopyContents.of(source.side());
-            patience.await(() -> lost(before).isEmpty(), BOUND, "the target holds what the source does");
+            waiter.await(() -> lost(before).isEmpty(), BOUND, "the target holds what the source does");
             copier.loss(Copier.Loss.EXPECTED);
             int refusals = copier.refusals();
             primary.restartEmpty();
             if (strike.killsToo()) {
                 killing.run();
             }
-            patience.sees(() -> isNoticed(primary, refusals) || !lost(before).isEmpty(), BOUND);
-            boolean noticed = patience.sees(() -> isNoticed(primary, refusals), MOMENT);
+            waiter.holdsWithin(
+                    () -> isNoticed(primary, refusals) || !lost(before).isEmpty(), BOUND);
+            boolean noticed = waiter.holdsWithin(() -> isNoticed(primary, refusals), MOMENT);
             TimeUnit.MILLISECONDS.sleep(strike.lasting().toMillis());
             findings.add(CopyJudge.kept(before.size(), lost(before), noticed));
-            source.fill(); // or else the faults to come would find little to strike at
+            source.fill(); // otherwise later faults would find little data
         } finally {
             copier.loss(Copier.Loss.ACCEPTED);
             writer.goOn();
@@ -79,7 +80,7 @@ final class EmptySource {
         return CopyJudge.lost(before, now, wallClock.getAsLong());
     }
 
-    /** Whether two copiers in a row have refused; or a replica that still had the data has become the primary, as may happen on a busy machine. */
+    /** Whether two copiers in a row have refused, or a replica with the data has taken over, as may happen on a busy machine. */
     private boolean isNoticed(LocalServer primary, int refusalsBefore) {
         return copier.refusals() >= refusalsBefore + 2
                 || (source.side().isReplaced(primary) && copier.state().inStep());

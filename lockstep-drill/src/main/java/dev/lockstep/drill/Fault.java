@@ -7,21 +7,21 @@ import java.time.Duration;
  *
  * @param lasting from its beginning until it is healed
  * @param pick which shard, and which of several possible targets in it
- * @param delay for a slow link by how much each direction is late; zero for other faults
+ * @param delay the delay of a slow link in each direction; zero for other faults
  */
 record Fault(FaultKind kind, Duration lasting, int pick, Duration delay) {
 
-    /** The shard that it is done to, of so many. */
+    /** The shard that the fault strikes. */
     int shard(int shards) {
         return pick % shards;
     }
 
-    /** The shard to which slots move, of so many. */
+    /** The shard to which slots move. */
     int destination(int shards) {
         return (shard(shards) + 1 + pick % (shards - 1)) % shards;
     }
 
-    /** Which of so many possible targets within its shard, from 0. */
+    /** The index of the target among the candidates within the shard. */
     int choice(int shards, int targets) {
         return pick / shards % targets;
     }

@@ -6,7 +6,7 @@ import java.util.Locale;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/** A sort of fault. Its id is its name in lower case with dashes, such as {@code kill-primary}. */
+/** A kind of fault. Its id is its name in lower case with dashes, such as {@code kill-primary}. */
 public enum FaultKind {
     KILL_PRIMARY("killed, back after the failover", Target.PRIMARY, true),
     FREEZE_PRIMARY("frozen past a failover, then thawed", Target.PRIMARY, true),
@@ -63,7 +63,7 @@ public enum FaultKind {
         return what;
     }
 
-    /** The fault in two or three words, for somebody who knows primaries and replicas and nothing else. */
+    /** The fault in two or three words, for a reader who knows only primaries and replicas. */
     String inShort() {
         return switch (this) {
             case KILL_PRIMARY -> "primary killed";
@@ -97,7 +97,7 @@ public enum FaultKind {
         return target;
     }
 
-    /** Whether the shard needs another node, or the same one anew, as its primary. */
+    /** Whether the shard needs a new primary, or its primary restarts. */
     boolean takesPrimary() {
         return takesPrimary;
     }
@@ -143,7 +143,7 @@ public enum FaultKind {
         return this == ISOLATE_PRIMARY || this == ISOLATE_PRIMARY_AND_REPLICA;
     }
 
-    /** Every sort of fault that can be done to a deployment of this kind. */
+    /** Every kind of fault that applies to this kind of deployment. */
     public static Set<FaultKind> all(DrillSettings.Topology topology) {
         return Arrays.stream(values())
                 .filter(kind -> kind.fits(topology))
@@ -152,7 +152,7 @@ public enum FaultKind {
 
     boolean fits(DrillSettings.Topology topology) {
         boolean clustered = this == PROMOTE_REPLICA || this == MOVE_SLOTS;
-        // A shard of the cluster has one replica: struck with it, nobody is left to take over.
+        // A cluster's shard has one replica. If that is struck too, no node can take over.
         return topology == DrillSettings.Topology.CLUSTER
                 ? target != Target.SENTINEL && !takesReplicaToo()
                 : !clustered;
@@ -161,7 +161,7 @@ public enum FaultKind {
     /**
      * Reads a list such as {@code kill-primary,pause-replica}, or {@code all}.
      *
-     * @throws IllegalArgumentException if a name is not known for this kind of deployment, with those that are
+     * @throws IllegalArgumentException if a name is unknown for this kind of deployment; the message lists the known ones
      */
     public static Set<FaultKind> parse(String list, DrillSettings.Topology topology) {
         Set<FaultKind> all = all(topology);

@@ -3,31 +3,25 @@ package dev.lockstep.drill;
 import java.util.ArrayList;
 import java.util.List;
 
-/** Where the names of faults stand above an axis of time, so that none covers another. */
+/** Places the names of faults above a time axis, so that they do not overlap. */
 final class FaultLabels {
-    /** How wide one is, on the safe side: nobody knows the reader's fonts. */
+    /** A generous width of one letter, since the reader's fonts are unknown. */
     private static final double LETTER = 7.2;
 
     private static final double LARGE_LETTER = 11.5;
     private static final int MOST_LINES = 3;
 
     /**
-     * One name.
-     *
      * @param x where it begins
      * @param end where it ends at the latest
      * @param line from 0, the one next to the axis
-     * @param fitsLarge whether it has room too where letters are larger, on a small screen
+     * @param fitsLarge whether it also fits on a small screen, where letters are larger
      */
     record Label(FaultWindow fault, double x, double end, int line, boolean fitsLarge) {}
 
     private final List<Label> all = new ArrayList<>();
 
-    /**
-     * Names the faults from the first on.
-     *
-     * @param right where names must end
-     */
+    /** @param right where names must end */
     FaultLabels(List<FaultWindow> faults, TimeAxis axis, double right) {
         double[] ends = new double[MOST_LINES];
         double largeEnd = 0;
@@ -48,12 +42,11 @@ final class FaultLabels {
         }
     }
 
-    /** In the order of time, without those that have no room. */
+    /** The labels in time order, without those that have no room. */
     List<Label> all() {
         return all;
     }
 
-    /** How many lines they take. */
     int lines() {
         return all.stream().mapToInt(label -> label.line() + 1).max().orElse(0);
     }

@@ -10,12 +10,12 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Carries out a schedule: begins each fault when it is due and the deployment can bear it, heals it, and notes when the
- * deployment was whole again. One thread calls {@link #tick} every few milliseconds; time is an argument.
+ * Carries out a schedule: begins each fault when it is due and the deployment can bear it, heals it, and notes when the deployment has
+ * recovered. One thread calls {@link #tick} every few milliseconds; time is an argument.
  */
 final class FaultLoop {
     private static final long PATIENCE_NANOS = 60_000_000_000L;
-    /** What a fault did shows in the calls right after it, if there are any: they belong to it. */
+    /** The effects of a fault show in the calls right after it, so this many calls still count as part of the fault. */
     private static final long CALLS_AFTERWARDS = 2L * Judge.CALLS_PER_FAULT;
 
     private static final long LONGEST_WAIT_NANOS = 10_000_000_000L;
@@ -32,9 +32,9 @@ final class FaultLoop {
         }
     }
 
-    private final Ground ground;
-    private final Witnesses witnesses;
-    private final Watch watch;
+    private final FaultContext context;
+    private final ObservedShards observed;
+    private final ServerPoller poller;
     private final LongSupplier calls;
     private final Consumer<String> progress;
     private final Deque<Schedule.Step> due;
@@ -46,10 +46,15 @@ final class FaultLoop {
     private String problem;
 
     /** @param calls how many calls have been answered until now */
-    FaultLoop(Ground ground, Watch watch, Schedule schedule, LongSupplier calls, Consumer<String> progress) {
-        this.ground = ground;
-        this.witnesses = ground.witnesses();
-        this.watch = watch;
+    FaultLoop(
+            FaultContext context,
+            ServerPoller poller,
+            Schedule schedule,
+            LongSupplier calls,
+            Consumer<String> progress) {
+        this.context = context;
+        this.observed = context.observed();
+        this.poller = poller;
         this.calls = calls;
         this.progress = progress;
         this.due = new ArrayDeque<>(schedule.steps());
@@ -61,26 +66,27 @@ final class FaultLoop {
         boolean anyHealed = false;
         for (Running fault : running) {
             long ends = fault.from + fault.run.fault().lasting().toNanos();
-            if (fault.healed < 0 && now >= ends && fault.run.mayHeal().getAsBoolean()) {
+            if (fault.healed < 0 && now >= ends && fault.run.mayHeal()) {
                 heal(fault, now);
             } else if (fault.healed < 0 && now > ends + PATIENCE_NANOS) {
-                giveUp("The fault \"" + text(fault) + "\" had not taken effect after " + Evidence.at(now - fault.from));
+                giveUp("The fault \"" + text(fault) + "\" had not taken effect after "
+                        + EvidenceText.at(now - fault.from));
             }
             if (fault.healed >= 0 && now > fault.healed + PATIENCE_NANOS) {
-                giveUp("The deployment was not whole again " + Evidence.at(now - fault.healed) + " after \""
-                        + text(fault) + "\" was healed: " + watch.trouble());
+                giveUp("The deployment was not whole again " + EvidenceText.at(now - fault.healed) + " after \""
+                        + text(fault) + "\" was healed: " + poller.trouble());
             }
             anyHealed |= isHealed(fault, now);
         }
-        if (anyHealed && watch.isWhole()) {
+        if (anyHealed && poller.isWhole()) {
             settle(now);
         }
     }
 
-    /** Healed, and since then every node asked and calls made. */
+    /** Whether the fault is healed, and since then every node was polled and enough calls were made. */
     private boolean isHealed(Running fault, long now) {
         return fault.healed >= 0
-                && now > fault.healed + Watch.SURELY_ASKED_NANOS
+                && now > fault.healed + ServerPoller.SURELY_ASKED_NANOS
                 && (calls.getAsLong() - fault.callsUntilHealed >= CALLS_AFTERWARDS
                         || now > fault.healed + LONGEST_WAIT_NANOS);
     }
@@ -93,30 +99,30 @@ final class FaultLoop {
         if (!canBegin(step.fault())) {
             waitingSince = waitingSince < 0 ? now : waitingSince;
             if (now > waitingSince + PATIENCE_NANOS) {
-                giveUp("The deployment was not whole again " + Evidence.at(now - waitingSince) + " after "
-                        + step.fault().kind().id() + " was due: " + watch.trouble());
+                giveUp("The deployment was not whole again " + EvidenceText.at(now - waitingSince) + " after "
+                        + step.fault().kind().id() + " was due: " + poller.trouble());
             }
             return;
         }
         due.remove();
         waitingSince = -1;
-        Running fault = new Running(new FaultRun(ground, step.fault()), now);
+        Running fault = new Running(new FaultRun(context, step.fault()), now);
         running.add(fault);
         progress.accept(text(fault));
     }
 
     /**
-     * A fault of a data node meets a shard that has recovered from the one before, a fault of several shards at once waits
-     * for the one before it to be settled unless the schedule may overlap the two; others only need two Sentinels.
+     * A fault of a data node waits until the shard has recovered from the previous fault, and until that fault has settled, unless the
+     * schedule allows the two to overlap. Other faults need only two Sentinels.
      */
     private boolean canBegin(Fault fault) {
-        int shard = fault.shard(witnesses.count());
-        Witness witness = witnesses.shard(shard);
-        boolean lastCopy = witnesses.count() > 1 && fault.kind().takesPrimary();
+        int shard = fault.shard(observed.count());
+        ObservedShard observedShard = observed.shard(shard);
+        boolean lastCopy = observed.count() > 1 && fault.kind().takesPrimary();
         boolean needsReplica = lastCopy || fault.kind().target() == FaultKind.Target.REPLICA;
         int needed = fault.kind().takesReplicaToo() ? 2 : needsReplica ? 1 : 0;
-        if (witness.nodes(NodeLane.State.REPLICA).size() < needed) {
-            return false; // in the middle of a failover none may be in step
+        if (observedShard.nodes(NodeLane.State.REPLICA).size() < needed) {
+            return false; // in the middle of a failover none may be in sync
         }
         boolean alone = running.stream().noneMatch(other -> other.run.fault().kind() == fault.kind());
         if (Schedule.isCompanion(fault.kind())) {
@@ -130,8 +136,8 @@ final class FaultLoop {
         boolean bearable = running.stream()
                 .map(other -> other.run.fault())
                 .allMatch(other ->
-                        Schedule.isCompanion(other.kind()) || Schedule.mayOverlap(fault, other, witnesses.count()));
-        return bearable && (running.isEmpty() ? watch.isWhole() : isReady(fault, shard));
+                        Schedule.isCompanion(other.kind()) || Schedule.mayOverlap(fault, other, observed.count()));
+        return bearable && (running.isEmpty() ? poller.isWhole() : isReady(fault, shard));
     }
 
     /** Slots also move while a primary is being replaced; every other fault needs one. */
@@ -140,7 +146,7 @@ final class FaultLoop {
             return true;
         }
         boolean struck = running.stream().anyMatch(other -> other.run.shard() == shard);
-        return struck ? witnesses.shard(shard).isPrimaryUp() : watch.isWhole(shard);
+        return struck ? observed.shard(shard).isPrimaryUp() : poller.isWhole(shard);
     }
 
     private void heal(Running fault, long now) {
@@ -180,12 +186,11 @@ final class FaultLoop {
         }
     }
 
-    /** Whether every fault was done, healed and settled, or there is no hope of it. */
+    /** Whether every fault was injected, healed and settled, or the loop has given up. */
     boolean isDone() {
         return problem != null || (due.isEmpty() && running.isEmpty());
     }
 
-    /** Heals what is not healed. */
     void healAll(long now) {
         for (Running fault : running) {
             if (fault.healed < 0) {
@@ -194,13 +199,13 @@ final class FaultLoop {
         }
     }
 
-    /** Why not every fault could be done; null if they could. */
+    /** Why a fault could not be injected; null if all were. */
     @Nullable
     String problem() {
         return problem;
     }
 
-    /** What was done until now, in the order of beginning. */
+    /** The faults so far, in the order of their start. */
     List<FaultWindow> windows(long now) {
         List<FaultWindow> all = new ArrayList<>(done);
         running.forEach(fault -> all.add(window(fault, now)));

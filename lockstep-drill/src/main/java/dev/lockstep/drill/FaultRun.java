@@ -10,12 +10,11 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.locks.LockSupport;
-import java.util.function.BooleanSupplier;
 import java.util.function.Supplier;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** One fault being done to a deployment: it begins when it is made, is healed by {@link #heal}, and then settles. */
+/** One running fault. The constructor injects it, {@link #heal} heals it, and then the deployment recovers. */
 final class FaultRun {
     private static final long POLL_NANOS = 20_000_000;
     private static final int PROMOTION_POLLS_PER_TRY = 300;
@@ -24,30 +23,29 @@ final class FaultRun {
     private static final int SWITCHOVER_TRIES = 40;
     private static final long SWITCHOVER_PAUSE_NANOS = 500_000_000;
 
-    private final Ground ground;
+    private final FaultContext context;
     private final LocalDeployment deployment;
     private final Fault fault;
     private final int shard;
-    private final Witness witness;
+    private final ObservedShard observedShard;
 
     @Nullable
     private final LocalServer target;
 
-    /** What is struck together: the target, and of some faults a replica. */
+    /** The servers that are struck together: the target and, for some faults, a replica. */
     private final List<LocalServer> struck;
 
     private final int changesBefore;
     private String name = "a replica";
     private CompletableFuture<String> slowWork = CompletableFuture.completedFuture("");
 
-    /** Does the fault now. */
-    FaultRun(Ground ground, Fault fault) {
-        this.ground = ground;
-        this.deployment = ground.deployment();
+    FaultRun(FaultContext context, Fault fault) {
+        this.context = context;
+        this.deployment = context.deployment();
         this.fault = fault;
-        this.shard = fault.shard(ground.witnesses().count());
-        this.witness = ground.witnesses().shard(shard);
-        this.changesBefore = witness.changes().size();
+        this.shard = fault.shard(context.observed().count());
+        this.observedShard = context.observed().shard(shard);
+        this.changesBefore = observedShard.changes().size();
         this.target = target();
         this.struck = struck();
         begin();
@@ -55,14 +53,14 @@ final class FaultRun {
 
     private @Nullable LocalServer target() {
         List<LocalServer> candidates = switch (fault.kind().target()) {
-            case PRIMARY -> ground.named(List.of(String.valueOf(witness.primary())));
-            case REPLICA -> ground.named(witness.nodes(NodeLane.State.REPLICA));
+            case PRIMARY -> context.named(List.of(String.valueOf(observedShard.primary())));
+            case REPLICA -> context.named(observedShard.nodes(NodeLane.State.REPLICA));
             case SENTINEL -> deployment.sentinels();
             case NEW_REPLICA, SLOTS -> List.of();
         };
         return candidates.isEmpty()
                 ? null
-                : candidates.get(fault.choice(ground.witnesses().count(), candidates.size()));
+                : candidates.get(fault.choice(context.observed().count(), candidates.size()));
     }
 
     private List<LocalServer> struck() {
@@ -70,14 +68,14 @@ final class FaultRun {
             return List.of();
         }
         List<LocalServer> replicas =
-                fault.kind().takesReplicaToo() ? ground.named(witness.nodes(NodeLane.State.REPLICA)) : List.of();
+                fault.kind().takesReplicaToo() ? context.named(observedShard.nodes(NodeLane.State.REPLICA)) : List.of();
         return replicas.isEmpty()
                 ? List.of(target)
-                : List.of(target, replicas.get(fault.choice(ground.witnesses().count(), replicas.size())));
+                : List.of(target, replicas.get(fault.choice(context.observed().count(), replicas.size())));
     }
 
     private LocalServer primary() {
-        return ground.primary(shard);
+        return context.primary(shard);
     }
 
     private void begin() {
@@ -85,7 +83,7 @@ final class FaultRun {
             if (fault.kind() == FaultKind.ADD_REPLICA) {
                 slowly(() -> deployment.addReplica(primary()).name());
             } else if (fault.kind() == FaultKind.MOVE_SLOTS) {
-                SlotMover mover = new SlotMover(ground, fault);
+                SlotMover mover = new SlotMover(context, fault);
                 name = mover.name();
                 slowly(mover::run);
             } else {
@@ -129,7 +127,7 @@ final class FaultRun {
         }
     }
 
-    /** The links stay cut until it is replaced, or what is on its way would still arrive. */
+    /** The links stay cut until the primary is replaced, because the writes in transit would otherwise still arrive. */
     private String killedAhead(LocalServer primary) {
         linksToReplicas(primary).forEach(Link::cut);
         LockSupport.parkNanos(LOST_NANOS);
@@ -140,15 +138,15 @@ final class FaultRun {
     private List<Link> linksToReplicas(LocalServer primary) {
         return deployment.dataNodes().stream()
                 .filter(node -> !node.equals(primary)
-                        && ground.witnesses().shardOf(node.name())
-                                == ground.witnesses().shardOf(primary.name()))
+                        && context.observed().shardOf(node.name())
+                                == context.observed().shardOf(primary.name()))
                 .map(replica -> deployment.link(primary, replica))
                 .toList();
     }
 
-    /** The replica asks its primary to stand still until it has caught up; if that takes too long, it has to ask again. */
+    /** CLUSTER FAILOVER pauses the primary until the replica has caught up. If that takes too long, it must be sent again. */
     private String promoted(LocalServer replica) {
-        for (int polls = 0; witness.changes().size() == changesBefore; polls++) {
+        for (int polls = 0; observedShard.changes().size() == changesBefore; polls++) {
             if (polls == PROMOTION_POLLS) {
                 throw new IllegalStateException("it was not promoted within 30 s");
             }
@@ -160,7 +158,7 @@ final class FaultRun {
         return replica.name();
     }
 
-    /** As an operator would do it: again, as long as it is refused because the deployment is not ready for it. */
+    /** Retries as an operator would, while the switchover is refused because the deployment is not ready. */
     private String switchedOver(LocalServer replica) {
         try (Lockstep cache = Lockstep.connect(deployment.uri())) {
             for (int tries = 1; ; tries++) {
@@ -177,7 +175,7 @@ final class FaultRun {
         }
     }
 
-    /** What takes seconds must not hold up the other faults. */
+    /** Runs slow work on its own thread, so that it does not hold up other faults. */
     private void slowly(Supplier<String> work) {
         slowWork = CompletableFuture.supplyAsync(work, task -> {
             Thread thread = new Thread(task, "drill-fault");
@@ -186,13 +184,13 @@ final class FaultRun {
         });
     }
 
-    /** Whether the fault has had its effect, so that it may be healed: a primary is not given back before its successor. */
-    BooleanSupplier mayHeal() {
+    /** Whether the fault has had its effect, and so may be healed. A primary returns only after its successor has taken over. */
+    boolean mayHeal() {
         return switch (fault.kind()) {
             case KILL_PRIMARY, FREEZE_PRIMARY, KILL_PRIMARY_AND_REPLICA, ISOLATE_PRIMARY, ISOLATE_PRIMARY_AND_REPLICA ->
-                () -> witness.changes().size() > changesBefore;
-            case LOSE_WRITES -> () -> slowWork.isDone() && witness.changes().size() > changesBefore;
-            default -> slowWork::isDone;
+                observedShard.changes().size() > changesBefore;
+            case LOSE_WRITES -> slowWork.isDone() && observedShard.changes().size() > changesBefore;
+            default -> slowWork.isDone();
         };
     }
 
@@ -226,7 +224,7 @@ final class FaultRun {
                     PROMOTE_REPLICA,
                     SWITCHOVER,
                     MOVE_SLOTS -> {
-                // they end by themselves
+                // these faults end by themselves
             }
         }
     }
@@ -235,7 +233,7 @@ final class FaultRun {
         return fault;
     }
 
-    /** Why a fault that ends by itself did not; null if it did, or is none. */
+    /** Why a fault that ends by itself has failed; null if it has not failed. */
     @Nullable
     Throwable failure() {
         if (!slowWork.isCompletedExceptionally()) {
@@ -250,14 +248,14 @@ final class FaultRun {
     }
 
     String targetName() {
-        Witnesses witnesses = ground.witnesses();
+        ObservedShards observed = context.observed();
         if (target != null) {
             long late = fault.delay().toMillis();
-            return struck.stream().map(server -> witnesses.label(server.name())).collect(Collectors.joining(" and "))
+            return struck.stream().map(server -> observed.label(server.name())).collect(Collectors.joining(" and "))
                     + (late == 0 ? "" : " (" + late + " ms)");
         }
         boolean named =
                 slowWork.isDone() && failure() == null && !slowWork.join().isEmpty();
-        return named ? witnesses.label(slowWork.join()) : name;
+        return named ? observed.label(slowWork.join()) : name;
     }
 }

@@ -6,17 +6,17 @@ import java.util.Map;
  * What a drill measured of one client, whatever its verdict. Times in nanoseconds.
  *
  * @param calls all calls, failed ones included
- * @param failures calls that ended with an exception, by what the caller was told
+ * @param failures calls that ended with an exception, by their reason
  * @param unknownOutcomes failed calls that may have been applied
  * @param acknowledged INCR and RPUSH calls that were answered
  * @param lost how many of those are not in what the primary held after the last call
- * @param toldThere how many more INCR and RPUSH calls were told to be lost than are gone, key by key
- * @param readsByReplica reads that a replica answered; -1 if nobody counted
- * @param told how often a session was told that what it saw is gone
- * @param writes how long writes took, and stood still
- * @param reads how long reads took, and stood still
- * @param unconfirmed how many writes asked for replicas, were executed, and ended with an exception which says that too few
- *     replicas hold them yet; -1 if the client never asks. They are among {@code failures}
+ * @param toldThere how many more INCR and RPUSH calls the client reported as lost than are gone, key by key
+ * @param readsByReplica reads that a replica answered; -1 if they were not counted
+ * @param told how often the client reported a rollback to a session
+ * @param writes the latency and the longest stall of writes
+ * @param reads the latency and the longest stall of reads
+ * @param unconfirmed how many durable writes were executed, but ended with an exception because too few replicas held them yet; -1 if
+ *     the client makes no durable writes. They are among {@code failures}
  */
 public record Figures(
         long calls,
@@ -43,7 +43,7 @@ public record Figures(
         failures = Map.copyOf(failures);
     }
 
-    /** Of a client that asks for no replicas. */
+    /** For a client that makes no durable writes. */
     public Figures(
             long calls,
             Map<String, Long> failures,
@@ -63,7 +63,7 @@ public record Figures(
         return failures.values().stream().mapToLong(Long::longValue).sum();
     }
 
-    /** Failed calls without what their callers had asked to be told. */
+    /** The failed calls, without durable writes that were only unconfirmed. */
     public long callsFailed() {
         return failed() - Math.max(0, unconfirmed);
     }

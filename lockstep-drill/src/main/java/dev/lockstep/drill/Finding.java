@@ -5,7 +5,7 @@ import java.util.List;
 /**
  * What a checker found of one anomaly.
  *
- * @param judged how many calls it could judge; of none, nothing is proven
+ * @param judged how many calls the checker could judge; with 0, nothing is proven
  * @param violations every occurrence, in no particular order
  */
 public record Finding(Anomaly anomaly, long judged, List<Violation> violations) {

@@ -6,17 +6,17 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * What one node of a cluster says of all nodes: a reading of {@code CLUSTER NODES}, as far as a drill asks.
+ * One cluster node's view of all nodes: the parts of its {@code CLUSTER NODES} that a drill needs.
  *
  * @param nodes how many it knows, itself included
  * @param owners the ports of the primaries that own slots
- * @param trouble whom it has not met, does not reach or thinks dead, or why it says nothing, for people; empty if all is well
+ * @param trouble the nodes that it has not met, cannot reach or considers failed, or why it gave no view; empty if all is well
  */
 record Gossip(int nodes, Set<Integer> owners, String trouble) {
     private static final Set<String> UNWELL = Set.of("handshake", "noaddr", "fail", "fail?");
     private static final int SLOTS_FROM = 8;
 
-    /** Of a node that said nothing. */
+    /** The view of a node that did not answer. */
     static final Gossip NONE = new Gossip(0, Set.of(), "it does not answer");
 
     static Gossip parse(String text) {
@@ -39,17 +39,17 @@ record Gossip(int nodes, Set<Integer> owners, String trouble) {
         return new Gossip(lines.size(), Set.copyOf(owners), String.join(", ", unwell));
     }
 
-    /** The same of a node that serves nobody. */
+    /** The same view, for a node that reports the cluster as down. */
     Gossip refusing() {
         return new Gossip(nodes, owners, trouble.isEmpty() ? "the cluster is down" : "the cluster is down, " + trouble);
     }
 
-    /** Whether it sees so many nodes, all of them well, and these as the owners of slots. */
+    /** Whether the node sees this many nodes, all of them healthy, and these primaries as the owners of slots. */
     boolean agrees(int count, Set<Integer> primaries) {
         return trouble.isEmpty() && nodes == count && owners.equals(primaries);
     }
 
-    /** Of {@code host:port@busport}, perhaps with more after a comma. */
+    /** Parses {@code host:port@busport}, which may have more after a comma. */
     private static int port(String address) {
         String told = address.split(",", 2)[0].split("@", 2)[0];
         return Integer.parseInt(told.substring(told.lastIndexOf(':') + 1));

@@ -8,7 +8,7 @@ final class Headline {
 
     private Headline() {}
 
-    /** What the verdict says of the client that the drill is about. */
+    /** The verdict on the client under test, in one sentence. */
     static String of(DrillResult result) {
         ClientResult client = result.clients().get(0);
         String calls = VerdictTable.number(client.figures().calls()) + " calls through "
@@ -21,7 +21,7 @@ final class Headline {
                 };
     }
 
-    /** The words with which {@link #of} begins, which say the verdict. */
+    /** The first words of {@link #of}, which give the verdict. */
     static String inShort(DrillResult result) {
         ClientResult client = result.clients().get(0);
         return switch (result.verdict().kind()) {
@@ -31,7 +31,7 @@ final class Headline {
         };
     }
 
-    /** What the controls met meanwhile, and why nothing can be said if so. */
+    /** The reasons of an UNKNOWN verdict, followed by the results of the controls. */
     static String lead(DrillResult result) {
         List<String> sentences = new ArrayList<>();
         if (result.verdict().kind() == Verdict.Kind.UNKNOWN) {
@@ -42,7 +42,7 @@ final class Headline {
         return String.join(" ", sentences).strip();
     }
 
-    /** What the controls met, in a sentence each; empty if there was none. */
+    /** The result of each control in one sentence; empty if there was no control. */
     static String controls(DrillResult result) {
         List<String> sentences = new ArrayList<>();
         for (ClientResult control : result.clients().subList(1, result.clients().size())) {

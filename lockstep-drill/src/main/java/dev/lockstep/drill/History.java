@@ -7,16 +7,16 @@ import java.util.Map;
 import java.util.stream.IntStream;
 
 /**
- * Everything one client was asked and what it answered, with what became of the servers meanwhile. Immutable.
+ * All calls of one client with their outcomes, and what happened to the servers meanwhile. Immutable.
  *
  * <p>Holds about 70 bytes per call.
  */
 final class History {
     private final List<Key> keys;
-    private final List<Call> calls;
-    private final List<Told> told;
+    private final List<RecordedCall> calls;
+    private final List<ReportedRollback> told;
     private final Map<String, Long> lost;
-    private final List<Tellings.Emptied> emptied;
+    private final List<ClientReports.Emptied> emptied;
     private final boolean tellsUnconfirmed;
     private final List<PrimaryChange> changes;
     private final Map<Integer, long[]> finals;
@@ -28,33 +28,34 @@ final class History {
      */
     History(
             List<Key> keys,
-            List<Call> calls,
-            Tellings tellings,
+            List<RecordedCall> calls,
+            ClientReports reports,
             List<PrimaryChange> changes,
             Map<Integer, long[]> finals,
             Placement placement) {
         this.keys = List.copyOf(keys);
-        this.calls = sorted(calls, Comparator.comparingLong(Call::invoked));
+        this.calls = sorted(calls, Comparator.comparingLong(RecordedCall::invoked));
         this.placement = placement;
-        List<Told> everyTold = new ArrayList<>(tellings.sessions());
-        for (Call call : calls) {
+        List<ReportedRollback> everyTold = new ArrayList<>(reports.sessions());
+        for (RecordedCall call : calls) {
             if (call.op().isSessionRead() && call.outcome().kind() == Outcome.Kind.TOLD) {
                 everyTold.addAll(toldBy(call));
             }
         }
-        this.lost = tellings.lost();
-        this.emptied = tellings.emptied();
-        this.tellsUnconfirmed = tellings.unconfirmed();
-        this.told = sorted(everyTold, Comparator.comparingLong(Told::at));
+        this.lost = reports.lost();
+        this.emptied = reports.emptied();
+        this.tellsUnconfirmed = reports.unconfirmed();
+        this.told = sorted(everyTold, Comparator.comparingLong(ReportedRollback::at));
         this.changes = sorted(changes, Comparator.comparingLong(PrimaryChange::after));
         this.finals = Map.copyOf(finals);
     }
 
-    /** A refused read tells of the shard that has its key, or may have. */
-    private List<Told> toldBy(Call read) {
+    /** A refused read reports a rollback for every shard that may have its key. */
+    private List<ReportedRollback> toldBy(RecordedCall read) {
         return IntStream.range(0, placement.shards())
                 .filter(shard -> placement.mayHold(shard, key(read).slot(), read.invoked(), read.returned()))
-                .mapToObj(shard -> new Told(read.returned(), read.actor().session(), shard))
+                .mapToObj(shard ->
+                        new ReportedRollback(read.returned(), read.actor().session(), shard))
                 .toList();
     }
 
@@ -66,39 +67,39 @@ final class History {
         return keys;
     }
 
-    Key key(Call call) {
+    Key key(RecordedCall call) {
         return keys.get(call.key());
     }
 
     /** In the order of their invocation. */
-    List<Call> calls() {
+    List<RecordedCall> calls() {
         return calls;
     }
 
-    List<Call> callsByReturn() {
-        return sorted(calls, Comparator.comparingLong(Call::returned));
+    List<RecordedCall> callsByReturn() {
+        return sorted(calls, Comparator.comparingLong(RecordedCall::returned));
     }
 
-    /** In the order of time; refused reads that told their session are included. */
-    List<Told> told() {
+    /** The reported rollbacks in time order, including those that a refused read reported. */
+    List<ReportedRollback> told() {
         return told;
     }
 
-    /** How many acknowledged writes to a key the client has told to be lost. */
+    /** How many acknowledged writes to a key the client has reported as lost. */
     long toldLost(Key key) {
         return lost.getOrDefault(key.name(), 0L);
     }
 
-    /** Whether the client tells, where that is asked for, that too few replicas hold a write. */
+    /** Whether the client reports durable writes that too few replicas hold. */
     boolean tellsUnconfirmed() {
         return tellsUnconfirmed;
     }
 
-    /** Whether the client has told, after this write had begun, that its shard may have lost what all had held. */
-    boolean toldEmptied(Call write) {
+    /** Whether the client reported, after this write began, that the write's shard may have lost even fully replicated data. */
+    boolean toldEmptied(RecordedCall write) {
         return emptied.stream()
-                .anyMatch(telling -> write.invoked() <= telling.at()
-                        && placement.mayHold(telling.shard(), key(write).slot(), write.invoked(), telling.at()));
+                .anyMatch(notice -> write.invoked() <= notice.at()
+                        && placement.mayHold(notice.shard(), key(write).slot(), write.invoked(), notice.at()));
     }
 
     List<PrimaryChange> changes() {

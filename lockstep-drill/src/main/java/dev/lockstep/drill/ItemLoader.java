@@ -14,7 +14,7 @@ import java.util.concurrent.TimeUnit;
  * only because the cache has kept it.
  */
 final class ItemLoader implements Loader<Integer, String> {
-    private static final ThreadLocal<Map<Integer, Version>> FROM_REPLICA = ThreadLocal.withInitial(HashMap::new);
+    private static final ThreadLocal<Map<Integer, RowVersion>> FROM_REPLICA = ThreadLocal.withInitial(HashMap::new);
 
     private final Items items;
     private final DatabaseWorkload workload;
@@ -24,9 +24,9 @@ final class ItemLoader implements Loader<Integer, String> {
         this.workload = workload;
     }
 
-    /** To be called before a read. After it, the map has what replicas have answered to this thread. */
-    static Map<Integer, Version> watch() {
-        Map<Integer, Version> answers = FROM_REPLICA.get();
+    /** Call this before a read. After the read, the map has the rows that replicas returned to this thread. */
+    static Map<Integer, RowVersion> watch() {
+        Map<Integer, RowVersion> answers = FROM_REPLICA.get();
         answers.clear();
         return answers;
     }

@@ -20,7 +20,7 @@ record Items(int cache, boolean isMysql) {
     /** How many rows each cache has, from 0. */
     static final int COUNT = 40;
 
-    /** One more, which is used before the first call, and by nobody afterwards. */
+    /** An extra row, which only the warm-up uses. */
     static final int SPARE = COUNT;
 
     static final List<Integer> ALL = IntStream.range(0, COUNT).boxed().toList();
@@ -28,14 +28,14 @@ record Items(int cache, boolean isMysql) {
     static final String TABLE = "create table item (cache int, id int, number bigint not null, writer bigint not null,"
             + " primary key (cache, id))";
 
-    /** What a row says, and on which kind of server. */
-    record Answer(Version version, boolean fromReplica) {}
+    /** A row's version, and whether a replica returned it. */
+    record Answer(RowVersion version, boolean fromReplica) {}
 
-    /** The statement that makes them. */
+    /** The statement that inserts the rows. */
     String insertion() {
         return IntStream.rangeClosed(0, SPARE)
-                .mapToObj(row ->
-                        "(" + cache + ", " + row + ", " + Version.FIRST.number() + ", " + Version.FIRST.writer() + ")")
+                .mapToObj(row -> "(" + cache + ", " + row + ", " + RowVersion.FIRST.number() + ", "
+                        + RowVersion.FIRST.writer() + ")")
                 .collect(Collectors.joining(", ", "insert into item values ", ""));
     }
 
@@ -48,27 +48,27 @@ record Items(int cache, boolean isMysql) {
             query.setInt(2, row);
             ResultSet found = query.executeQuery();
             found.next();
-            return new Answer(new Version(found.getLong(1), found.getLong(2)), found.getBoolean(3));
+            return new Answer(new RowVersion(found.getLong(1), found.getLong(2)), found.getBoolean(3));
         }
     }
 
-    /** What all of them say now, but for the spare one. */
-    Map<Integer, Version> all(Connection database) throws SQLException {
-        Map<Integer, Version> all = new HashMap<>();
+    /** The current versions of all rows except the spare one. */
+    Map<Integer, RowVersion> all(Connection database) throws SQLException {
+        Map<Integer, RowVersion> all = new HashMap<>();
         try (PreparedStatement query =
                 database.prepareStatement("select id, number, writer from item where cache = ? and id < ?")) {
             query.setInt(1, cache);
             query.setInt(2, COUNT);
             ResultSet found = query.executeQuery();
             while (found.next()) {
-                all.put(found.getInt(1), new Version(found.getLong(2), found.getLong(3)));
+                all.put(found.getInt(1), new RowVersion(found.getLong(2), found.getLong(3)));
             }
         }
         return all;
     }
 
-    /** Makes the next versions of rows, which nobody else sees until the commit. Locks them in the given order. */
-    Map<Integer, Version> change(Connection transaction, List<Integer> rows, long writer) throws SQLException {
+    /** Writes the next versions of the rows, which other transactions see only after the commit. Locks the rows in the given order. */
+    Map<Integer, RowVersion> change(Connection transaction, List<Integer> rows, long writer) throws SQLException {
         try (PreparedStatement update = transaction.prepareStatement(
                 "update item set number = number + 1, writer = ? where cache = ? and id = ?")) {
             for (int row : rows) {
@@ -79,7 +79,7 @@ record Items(int cache, boolean isMysql) {
             }
             update.executeBatch();
         }
-        Map<Integer, Version> made = all(transaction);
+        Map<Integer, RowVersion> made = all(transaction);
         made.keySet().retainAll(rows);
         return made;
     }

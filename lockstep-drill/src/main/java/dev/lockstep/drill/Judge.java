@@ -15,12 +15,12 @@ final class Judge {
     private Judge() {}
 
     /**
-     * What happened around the client.
+     * The faults under which the client ran.
      *
-     * @param replicaWasUp whether any replica was in step with its primary during the drill
-     * @param problem why not every fault could be done; null if they could
+     * @param replicaWasUp whether any replica was in sync with its primary during the drill
+     * @param problem why a fault could not be injected; null if all were
      */
-    record Surroundings(
+    record Conditions(
             List<FaultWindow> faults,
             long lengthNanos,
             boolean replicaWasUp,
@@ -29,26 +29,26 @@ final class Judge {
     /**
      * Judges one client.
      *
-     * @param readsByReplica reads that a replica answered; -1 if nobody counted
+     * @param readsByReplica reads that a replica answered; -1 if they were not counted
      */
     static ClientResult judge(
-            String name, List<String> settings, History history, Surroundings surroundings, long readsByReplica) {
-        List<Finding> findings = Checker.all(surroundings.faults()).stream()
+            String name, List<String> settings, History history, Conditions conditions, long readsByReplica) {
+        List<Finding> findings = Checker.all(conditions.faults()).stream()
                 .flatMap(checker -> checker.check(history).stream())
                 .sorted(Comparator.comparing(Finding::anomaly))
                 .toList();
-        Figures figures = Measurement.figures(history, surroundings.lengthNanos(), readsByReplica);
+        Figures figures = Measurement.figures(history, conditions.lengthNanos(), readsByReplica);
         return new ClientResult(
                 name,
                 settings,
-                verdict(history, findings, surroundings, readsByReplica),
+                verdict(history, findings, conditions, readsByReplica),
                 findings,
                 figures,
-                Measurement.throughput(history, findings, surroundings.lengthNanos()));
+                Measurement.throughput(history, findings, conditions.lengthNanos()));
     }
 
     private static Verdict verdict(
-            History history, List<Finding> findings, Surroundings surroundings, long readsByReplica) {
+            History history, List<Finding> findings, Conditions conditions, long readsByReplica) {
         List<String> broken = new ArrayList<>();
         List<String> unseen = new ArrayList<>();
         for (Finding finding : findings) {
@@ -63,11 +63,11 @@ final class Judge {
         if (!broken.isEmpty()) {
             return new Verdict(Verdict.Kind.INVALID, broken);
         }
-        if (surroundings.problem() != null) {
-            unseen.add(surroundings.problem());
+        if (conditions.problem() != null) {
+            unseen.add(conditions.problem());
         }
-        for (FaultWindow fault : surroundings.faults()) {
-            List<Call> within = history.calls().stream()
+        for (FaultWindow fault : conditions.faults()) {
+            List<RecordedCall> within = history.calls().stream()
                     .filter(call -> call.invoked() < fault.settledNanos() && call.returned() > fault.fromNanos())
                     .toList();
             long concerned = within.stream()
@@ -83,7 +83,7 @@ final class Judge {
                         + share + " are needed");
             }
         }
-        if (surroundings.replicaWasUp() && readsByReplica == 0) {
+        if (conditions.replicaWasUp() && readsByReplica == 0) {
             unseen.add("No read was served by a replica, although one was up");
         }
         for (Map.Entry<Key.Type, Long> missing : unread(history).entrySet()) {

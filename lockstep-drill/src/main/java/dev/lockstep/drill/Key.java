@@ -5,7 +5,7 @@ package dev.lockstep.drill;
  *
  * @param id its number in the history, from 0
  * @param writer the thread that changes it
- * @param slot where a cluster has it; which shard owns the slot when is its {@link Placement}
+ * @param slot its slot in a cluster; {@link Placement} knows which shard owned the slot when
  */
 record Key(int id, String name, Type type, int writer, int slot) {
 

@@ -7,12 +7,12 @@ import java.util.Locale;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The keys that one client's workload uses: for each writing thread some registers, a counter and three lists. Their
- * names are chosen so that each sort is spread over all shards of a cluster.
+ * The keys that one client's workload uses: for each writing thread some registers, a counter and three lists. Their names are chosen
+ * so that each type is spread over all shards of a cluster.
  */
 final class Keyspace {
     static final int REGISTERS = 4;
-    /** Among how many equal parts of all slots each sort of keys is shared out evenly. */
+    /** The slots are split into this many equal parts, and each type of key is spread evenly over them. */
     private static final int PARTS = 3;
 
     private static final int PER_WRITER = REGISTERS + 4;
@@ -39,7 +39,7 @@ final class Keyspace {
         keys.add(new Key(keys.size(), spread, type, writer, SlotHash.getSlot(spread)));
     }
 
-    /** Names that differ in a digit only lie close together: one is lengthened until it lies where it should. */
+    /** Names that differ only in a digit get nearby slots. This adds a suffix that puts the name into the wanted part. */
     private static String spread(String name, int part) {
         String candidate = name;
         for (int i = 1; SlotHash.getSlot(candidate) * PARTS / Placement.SLOTS != part; i++) {
@@ -73,7 +73,7 @@ final class Keyspace {
         return keys.get(writer * PER_WRITER + REGISTERS + 2);
     }
 
-    /** The list to which its writer appends until one replica holds it. */
+    /** The list whose writer waits until one replica holds each element. */
     Key listOnOne(int writer) {
         return keys.get(writer * PER_WRITER + REGISTERS + 3);
     }
@@ -83,25 +83,25 @@ final class Keyspace {
         return key.writer() + ":" + key.id() + ":" + sequence;
     }
 
-    /** The sequence of a value that was read from a register; 0 for none, {@link Call#FOREIGN} if it is not one of it. */
+    /** The sequence of a value that was read from a register; 0 for none, {@link RecordedCall#FOREIGN} if the value is not this register's. */
     static long sequence(Key key, @Nullable String value) {
         if (value == null) {
             return 0;
         }
         String prefix = key.writer() + ":" + key.id() + ":";
         if (!value.startsWith(prefix)) {
-            return Call.FOREIGN;
+            return RecordedCall.FOREIGN;
         }
         return number(value.substring(prefix.length()));
     }
 
-    /** A positive number; {@link Call#FOREIGN} if the text is none. */
+    /** A positive number; {@link RecordedCall#FOREIGN} if the text is not one. */
     static long number(String text) {
         try {
             long number = Long.parseLong(text);
-            return number > 0 ? number : Call.FOREIGN;
+            return number > 0 ? number : RecordedCall.FOREIGN;
         } catch (NumberFormatException e) {
-            return Call.FOREIGN;
+            return RecordedCall.FOREIGN;
         }
     }
 }

@@ -5,7 +5,6 @@ import io.lettuce.core.RedisCommandTimeoutException;
 import io.lettuce.core.cluster.api.sync.RedisClusterCommands;
 import io.lettuce.core.resource.ClientResources;
 import java.util.List;
-import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -13,19 +12,15 @@ import org.jspecify.annotations.Nullable;
  * replicas, shared by all threads. It has no sessions and makes none of the promises that are checked.
  */
 final class LettuceSubject implements Subject {
-    private final ClientResources resources;
-    private final LettuceLines lines;
+    private final LettuceConnections connections;
     private final ReplicaReadCount reads;
 
-    LettuceSubject(Stage stage) {
-        this.reads = new ReplicaReadCount(stage.primaryPort());
-        this.resources = ClientResources.builder().commandLatencyRecorder(reads).build();
-        try {
-            this.lines = LettuceLines.open(stage.uri(), stage.timeout(), resources);
-        } catch (RuntimeException e) {
-            shutdown();
-            throw e;
-        }
+    LettuceSubject(Context context) {
+        this.reads = new ReplicaReadCount(context.primaryPort());
+        this.connections = LettuceConnections.open(
+                context.uri(),
+                context.timeout(),
+                ClientResources.builder().commandLatencyRecorder(reads).build());
     }
 
     @Override
@@ -35,12 +30,12 @@ final class LettuceSubject implements Subject {
 
     @Override
     public List<String> settings() {
-        return lines.settings();
+        return connections.settings();
     }
 
     @Override
     public Session session(Actor actor) {
-        return new LettuceSession(lines.primary(), lines.replicas());
+        return new LettuceSession(connections.primary(), connections.replicas());
     }
 
     private record LettuceSession(
@@ -73,7 +68,7 @@ final class LettuceSubject implements Subject {
         return lettuceOutcome(failure);
     }
 
-    /** An error reply says that nothing was applied; of everything else Lettuce does not tell. */
+    /** An error reply means that nothing was applied. For any other failure, Lettuce leaves the outcome unknown. */
     static Outcome lettuceOutcome(RuntimeException failure) {
         if (failure instanceof RedisCommandTimeoutException) {
             return new Outcome(Outcome.Kind.UNKNOWN, "timed out");
@@ -85,7 +80,7 @@ final class LettuceSubject implements Subject {
     }
 
     @Override
-    public List<Told> told() {
+    public List<ReportedRollback> told() {
         return List.of();
     }
 
@@ -96,12 +91,6 @@ final class LettuceSubject implements Subject {
 
     @Override
     public void close() {
-        lines.end().run();
-        shutdown();
-    }
-
-    private void shutdown() {
-        // A cluster client may be looking at the topology at this moment, and would complain.
-        resources.shutdown(200, 2_000, TimeUnit.MILLISECONDS).awaitUninterruptibly(5, TimeUnit.SECONDS);
+        connections.end().run();
     }
 }

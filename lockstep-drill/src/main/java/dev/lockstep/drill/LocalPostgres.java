@@ -11,7 +11,7 @@ public final class LocalPostgres implements AutoCloseable {
 
     private LocalPostgres() {}
 
-    /** Starts it on a free port. */
+    /** Starts the server on a free port. */
     public static LocalPostgres start() {
         return new LocalPostgres();
     }
@@ -23,7 +23,7 @@ public final class LocalPostgres implements AutoCloseable {
         return source;
     }
 
-    /** The address of a database for JDBC, with its user. One is there: {@code postgres}. */
+    /** The address of a database for JDBC, with its user. The database {@code postgres} always exists. */
     public String url(String database) {
         return server.url(database);
     }

@@ -15,7 +15,7 @@ import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** What is drilled: a {@link ReadThrough} as its documentation says how to use it. */
+/** The cache under test: a {@link ReadThrough}, used as its documentation says. */
 class LockstepCaching implements Caching {
     private static final long PAUSE_MILLIS = 20;
 
@@ -24,13 +24,13 @@ class LockstepCaching implements Caching {
     private final CachedDatabase database;
     private final ReadThrough<Integer, String> cache;
 
-    LockstepCaching(Place place, Agreement agreement) throws SQLException {
+    LockstepCaching(ProcessSetup setup, Agreement agreement) throws SQLException {
         this.agreement = agreement;
-        redis = Lockstep.connect(place.redis());
+        redis = Lockstep.connect(setup.redis());
         boolean done = false;
         try {
-            database = CachedDatabase.of(redis, place.pool());
-            cache = database.cache(place.name(), place.loader(), spec(agreement));
+            database = CachedDatabase.of(redis, setup.pool());
+            cache = database.cache(setup.name(), setup.loader(), spec(agreement));
             done = true;
         } finally {
             if (!done) {
@@ -39,10 +39,10 @@ class LockstepCaching implements Caching {
         }
     }
 
-    static Caching connect(Place place, Agreement agreement) throws Exception {
-        return place.older() == null
-                ? new LockstepCaching(place, agreement)
-                : new OlderCaching(place.older(), place, agreement);
+    static Caching connect(ProcessSetup setup, Agreement agreement) throws Exception {
+        return setup.older() == null
+                ? new LockstepCaching(setup, agreement)
+                : new OlderCaching(setup.older(), setup, agreement);
     }
 
     static CacheSpec<String> spec(Agreement agreement) {
@@ -85,7 +85,7 @@ class LockstepCaching implements Caching {
         }
     }
 
-    /** An application that hears that Redis did not take it says it again. */
+    /** Repeats a notification until Redis accepts it, as an application would. */
     static void untilRedisTakes(Callable<?> change) throws Exception {
         while (true) {
             try {

@@ -24,31 +24,31 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.jspecify.annotations.Nullable;
 
-/** Lockstep under test, by nothing but its public API. */
+/** Lockstep under test, used only through its public API. */
 final class LockstepSubject implements Subject {
     static final String NOT_DURABLE = "NotDurableException";
 
-    /** Long enough for a replica that is well, short enough for one that is not to hold up nobody. */
+    /** Long enough for a healthy replica, and short enough that a failed replica does not stall the callers. */
     private static final Duration CONFIRMED_WITHIN = Duration.ofMillis(300);
 
     private static final Durability ONE = Durability.replicas(1).within(CONFIRMED_WITHIN);
     private static final Durability DURABLE = Durability.allReplicas().within(CONFIRMED_WITHIN);
 
-    /** Too small for all keys, so that values also leave it. */
+    /** Too small for all keys, so that values are also evicted. */
     private static final NearCacheSpec NEAR = NearCacheSpec.entries(40);
 
-    private final Stage stage;
+    private final Context context;
     private final Lockstep cache;
-    private final ToldSessions told;
+    private final RollbackLog told;
     private final NearCache<String, String> shared;
     private final Map<String, Long> lost = new ConcurrentHashMap<>();
-    private final List<Tellings.Emptied> emptied = new CopyOnWriteArrayList<>();
+    private final List<ClientReports.Emptied> emptied = new CopyOnWriteArrayList<>();
 
-    LockstepSubject(Stage stage) {
-        this.stage = stage;
-        this.told = new ToldSessions();
-        Deployment deployment = Deployment.parse(stage.uri()).toBuilder()
-                .timeout(stage.timeout())
+    LockstepSubject(Context context) {
+        this.context = context;
+        this.told = new RollbackLog();
+        Deployment deployment = Deployment.parse(context.uri()).toBuilder()
+                .timeout(context.timeout())
                 .build();
         this.cache = Lockstep.builder(deployment)
                 .listener(new LockstepListener() {
@@ -56,17 +56,17 @@ final class LockstepSubject implements Subject {
                     public void onRollback(Rollback rollback) {
                         told.told(
                                 rollback.session(),
-                                stage.shardNumber().applyAsInt(rollback.shard()),
-                                stage.clock().getAsLong());
+                                context.shardNumber().applyAsInt(rollback.shard()),
+                                context.clock().getAsLong());
                     }
 
                     @Override
                     public void onWritesLost(LostWrites writes) {
                         writes.writes().forEach(write -> lost.merge(write.keyText(), 1L, Long::sum));
                         if (writes.confirmedToo()) {
-                            emptied.add(new Tellings.Emptied(
-                                    stage.clock().getAsLong(),
-                                    stage.shardNumber().applyAsInt(writes.shard())));
+                            emptied.add(new ClientReports.Emptied(
+                                    context.clock().getAsLong(),
+                                    context.shardNumber().applyAsInt(writes.shard())));
                         }
                     }
                 })
@@ -82,7 +82,7 @@ final class LockstepSubject implements Subject {
     @Override
     public List<String> settings() {
         return List.of(
-                "timeout " + DrillSettings.text(stage.timeout()),
+                "timeout " + DrillSettings.text(context.timeout()),
                 "onRollback FAIL in every fourth session, REPORT in the others",
                 "every 200th call hands its session over as text",
                 "every 50th call waits for " + DURABLE + ", another one for " + ONE,
@@ -110,7 +110,7 @@ final class LockstepSubject implements Subject {
         return new Views(primary, replica, session, primary.writing(DURABLE), primary.writing(ONE), near);
     }
 
-    /** Calls by the views of one session. */
+    /** Calls through the views of one session. */
     private record Views(
             View<String, String> primary,
             View<String, String> replica,
@@ -159,7 +159,7 @@ final class LockstepSubject implements Subject {
         }
     }
 
-    /** A session of its own, which may be handed over to another one by its token. */
+    /** An actor's own session, which it may hand over to a new session through its token. */
     private final class OwnSession implements Session {
         private final Actor actor;
         private dev.lockstep.client.Session session = cache.newSession();
@@ -167,7 +167,7 @@ final class LockstepSubject implements Subject {
 
         OwnSession(Actor actor) {
             this.actor = actor;
-            told.began(session, actor.session(), stage.clock().getAsLong());
+            told.began(session, actor.session(), context.clock().getAsLong());
             this.views = views();
         }
 
@@ -184,9 +184,9 @@ final class LockstepSubject implements Subject {
         @Override
         public void handOver() {
             SessionToken token = SessionToken.parse(session.token().toString());
-            long begins = stage.clock().getAsLong();
+            long begins = context.clock().getAsLong();
             dev.lockstep.client.Session next = cache.newSession(token);
-            told.ended(session, stage.clock().getAsLong());
+            told.ended(session, context.clock().getAsLong());
             told.began(next, actor.session(), begins);
             session = next;
             views.near().close();
@@ -236,7 +236,7 @@ final class LockstepSubject implements Subject {
             return new Outcome(Outcome.Kind.UNKNOWN, "OutcomeUnknownException");
         }
         if (failure instanceof NotDurableException unconfirmed) {
-            // One that a failover took back has failed: its caller must see to it again.
+            // A write that a failover has undone counts as failed, because its caller must repeat it.
             return new Outcome(unconfirmed.isLost() ? Outcome.Kind.UNKNOWN : Outcome.Kind.UNCONFIRMED, NOT_DURABLE);
         }
         return LettuceSubject.lettuceOutcome(failure);
@@ -248,7 +248,7 @@ final class LockstepSubject implements Subject {
     }
 
     @Override
-    public List<Told> told() {
+    public List<ReportedRollback> told() {
         return told.all();
     }
 
@@ -258,7 +258,7 @@ final class LockstepSubject implements Subject {
     }
 
     @Override
-    public List<Tellings.Emptied> emptied() {
+    public List<ClientReports.Emptied> emptied() {
         return List.copyOf(emptied);
     }
 

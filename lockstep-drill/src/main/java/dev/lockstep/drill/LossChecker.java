@@ -5,16 +5,14 @@ import java.util.List;
 import java.util.Optional;
 
 /**
- * What the replicas held that a call waited for is there at the end; and of every other acknowledged write that is gone, the
- * client has said so.
+ * Checks that writes which replicas confirmed survive, and that the client reported every other acknowledged write that is gone.
  *
- * <p>All replicas: under every fault but one that empties the primary. One replica: if what took the primary left all
- * replicas alone as well, for then the one that has most takes over.
+ * <p>A write that all replicas confirmed must survive every fault except one that empties the primary. A write that one replica
+ * confirmed must survive if the primary's fault spared all replicas, because the most advanced replica then takes over.
  *
- * <p>Lists and counters bear witness: each element is pushed once, and each counter has one caller. Registers are overwritten
- * and tell nothing. A client tells of an emptied shard as a whole, and else of a loss by the key, so of several writes to one
- * key as many must be told as are gone. More may be told, where a failover cut through what was sent together ({@link
- * Figures#toldThere}); without one, none.
+ * <p>Lists and counters show losses: each element is pushed once, and each counter has one caller. Registers are overwritten, so they
+ * show none. A client reports an emptied shard as a whole, and other losses by key. For each key, it must report as many writes as are
+ * gone. It may report more if a failover cut through a batch ({@link Figures#toldThere}), but never without a failover.
  */
 final class LossChecker implements Checker {
     private final List<FaultWindow> faults;
@@ -32,8 +30,8 @@ final class LossChecker implements Checker {
         long acknowledged = 0;
         for (Acknowledged writes : Acknowledged.of(history)) {
             Key key = writes.key();
-            List<Call> gone = writes.gone();
-            for (Call write : gone) {
+            List<RecordedCall> gone = writes.gone();
+            for (RecordedCall write : gone) {
                 if ((write.op() == Op.APPEND_DURABLE || (write.op() == Op.APPEND_TO_ONE && mustSurvive(history, write)))
                         && faults.stream().noneMatch(fault -> fault.mayHaveEmptied(history, write))) {
                     String whom = write.op() == Op.APPEND_DURABLE ? "all replicas" : "one replica";
@@ -41,7 +39,7 @@ final class LossChecker implements Checker {
                             Anomaly.CONFIRMED_WRITE_LOST,
                             write.returned(),
                             "Element " + write.value() + " was confirmed by " + whom + " at "
-                                    + Evidence.at(write.returned()) + " and is not in " + key.name()));
+                                    + EvidenceText.at(write.returned()) + " and is not in " + key.name()));
                 }
             }
             long told = history.toldLost(key);
@@ -70,7 +68,7 @@ final class LossChecker implements Checker {
                 new Finding(Anomaly.LOSS_MADE_UP, acknowledged, madeUp));
     }
 
-    /** How many of those that are gone the client must have named. Which ones of a counter are gone nobody knows. */
+    /** How many of the lost writes the client must have reported. For a counter, it is unknown which writes are the lost ones. */
     private static long toBeTold(History history, Acknowledged writes) {
         if (writes.isList()) {
             return writes.gone().stream()
@@ -81,7 +79,7 @@ final class LossChecker implements Checker {
     }
 
     /** Whether no replica of its shard was struck between the write and the end of the next change of its primary. */
-    private boolean mustSurvive(History history, Call write) {
+    private boolean mustSurvive(History history, RecordedCall write) {
         int slot = history.key(write).slot();
         Placement placement = history.placement();
         Optional<PrimaryChange> next = history.changes().stream()

@@ -4,24 +4,24 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * When acknowledged writes may have been lost with a primary, as the lists of the workload bear witness.
+ * The periods in which a failover may have lost acknowledged writes, as derived from the workload's lists.
  *
- * <p>Replication is asynchronous: a new primary holds a prefix of what its predecessor acknowledged, and nobody tells
- * where it ends. The appended elements do: one that survived proves that everything acknowledged before it was sent
- * survived too, and the first one behind the change of primary that writes reach the new one. Between these two proofs a write
- * may be lost; outside it is not.
+ * <p>Replication is asynchronous. A new primary holds a prefix of what its predecessor acknowledged, and no server reports where that
+ * prefix ends. The appended elements show it. An element that survived proves that every write acknowledged before it was sent
+ * survived too. The first surviving element after the failover proves that writes reach the new primary. Only a write between these
+ * two proofs may be lost.
  *
- * <p>Each shard bears witness for itself, by lists that it surely had. A key whose slot has moved to it was written there
- * when it arrived, however old its value is.
+ * <p>Each shard has its own windows, derived from the lists that it certainly held. A key whose slot moved to the shard counts as
+ * written when it arrived, however old its value is.
  */
 final class LossWindows {
-    /* The old primary can acknowledge writes after the new one was promoted (frozen and thawed, cut off but not from us).
-     * They are lost as well. An answer of the old one may still be on its way when the new one has answered somebody else. */
+    /* The old primary can acknowledge writes after the promotion, if it was frozen and thawed, or cut off from all but the client.
+     * Those writes are lost too. Its reply may still be in transit when the new primary has answered another caller. */
     private static final long MARGIN_NANOS = 250_000_000;
 
-    /* A failover in the middle of a move may undo it, or take keys that had only just arrived: the source may return with
-     * what had left it, the target without what had come. Others may not have heard yet of a move that ended less than this
-     * before the new primary was seen, which is about 2 s after the old one fell. */
+    /* A failover during a slot move may undo the move, or lose keys that had just arrived. The source may return with keys that had
+     * left, and the target without keys that had come. Other nodes may not know yet of a move that ended less than this long before
+     * the new primary was seen, which is about 2 s after the old one failed. */
     private static final long UNHEARD_NANOS = 3_000_000_000L;
 
     private record Window(int shard, long changeBegan, long from, long to) {}
@@ -36,8 +36,8 @@ final class LossWindows {
         if (changes.isEmpty()) {
             return;
         }
-        List<Call> survived = new ArrayList<>();
-        List<Call> lost = new ArrayList<>();
+        List<RecordedCall> survived = new ArrayList<>();
+        List<RecordedCall> lost = new ArrayList<>();
         for (Acknowledged writes : Acknowledged.of(history)) {
             writes.there().stream().filter(write -> write.op() == Op.APPEND).forEach(survived::add);
             writes.gone().stream().filter(write -> write.op() == Op.APPEND).forEach(lost::add);
@@ -46,7 +46,7 @@ final class LossWindows {
             PrimaryChange change = changes.get(i);
             long nextBegins = nextChangeOf(change.shard(), changes, i + 1);
             long from = Long.MIN_VALUE;
-            for (Call append : survived) {
+            for (RecordedCall append : survived) {
                 if (append.returned() <= change.before()
                         && placement.surelyHolds(
                                 change.shard(), history.key(append).slot(), append.invoked(), change.before())) {
@@ -54,7 +54,7 @@ final class LossWindows {
                 }
             }
             long to = change.after();
-            for (Call append : lost) {
+            for (RecordedCall append : lost) {
                 if (append.returned() <= nextBegins
                         && placement.mayHold(
                                 change.shard(), history.key(append).slot(), append.invoked(), append.returned())) {
@@ -62,7 +62,7 @@ final class LossWindows {
                 }
             }
             long proven = nextBegins;
-            for (Call append : survived) {
+            for (RecordedCall append : survived) {
                 if (append.invoked() > to
                         && placement.surelyHolds(
                                 change.shard(), history.key(append).slot(), append.invoked(), append.returned())) {
@@ -82,9 +82,7 @@ final class LossWindows {
         return Long.MAX_VALUE;
     }
 
-    /**
-     * Whether a write to this slot that stood at {@code confirmed} may be gone for a read that ends at {@code readEnds}.
-     */
+    /** Whether a write to this slot that was present at {@code confirmed} may be gone for a read that ends at {@code readEnds}. */
     boolean mayBeLost(int slot, long confirmed, long readEnds) {
         for (Window window : windows) {
             if (window.changeBegan <= readEnds
@@ -103,8 +101,8 @@ final class LossWindows {
     }
 
     /**
-     * Whether what may be lost is lost with a move of its slot, which a failover of one of its two shards met. Of this no
-     * server tells anything, so no client can.
+     * Whether the write may be lost because a failover in one of two shards interrupted the move of its slot between them. No server
+     * reports such a loss, so no client can.
      */
     boolean mayBeUndone(int slot, long confirmed, long readEnds) {
         for (Placement.Move move : placement.moves()) {

@@ -16,7 +16,7 @@ final class Measurement {
         Map<String, Long> failures = new TreeMap<>();
         long unknown = 0;
         long unconfirmed = 0;
-        for (Call call : history.calls()) {
+        for (RecordedCall call : history.calls()) {
             if (!call.ok()) {
                 failures.merge(call.outcome().failure(), 1L, Long::sum);
                 unknown += isUnknown(call) ? 1 : 0;
@@ -41,27 +41,30 @@ final class Measurement {
                 history.tellsUnconfirmed() ? unconfirmed : -1);
     }
 
-    private static boolean isUnconfirmed(Call call) {
+    private static boolean isUnconfirmed(RecordedCall call) {
         return call.outcome().kind() == Outcome.Kind.UNCONFIRMED;
     }
 
-    /** One that a failover took back before replicas held it is known to have been executed. */
-    private static boolean isUnknown(Call call) {
+    /** A write that a failover undid before replicas held it is known to have been executed, so it does not count. */
+    private static boolean isUnknown(RecordedCall call) {
         return call.outcome().kind() == Outcome.Kind.UNKNOWN
                 && !call.op().isRead()
                 && !call.outcome().failure().equals(LockstepSubject.NOT_DURABLE);
     }
 
     private static Figures.Times times(History history, long lengthNanos, Predicate<Op> which) {
-        List<Call> calls = history.callsByReturn().stream()
+        List<RecordedCall> calls = history.callsByReturn().stream()
                 .filter(call -> which.test(call.op()))
                 .toList();
-        long longest = calls.stream().mapToLong(Call::nanos).max().orElse(0);
-        long[] took =
-                calls.stream().filter(Call::ok).mapToLong(Call::nanos).sorted().toArray();
+        long longest = calls.stream().mapToLong(RecordedCall::nanos).max().orElse(0);
+        long[] took = calls.stream()
+                .filter(RecordedCall::ok)
+                .mapToLong(RecordedCall::nanos)
+                .sorted()
+                .toArray();
         long stall = 0;
         long last = 0;
-        for (Call call : calls) {
+        for (RecordedCall call : calls) {
             if (call.ok()) {
                 stall = Math.max(stall, call.returned() - last);
                 last = call.returned();
@@ -79,7 +82,7 @@ final class Measurement {
         for (Integer[] row : counts) {
             Arrays.fill(row, 0);
         }
-        for (Call call : history.calls()) {
+        for (RecordedCall call : history.calls()) {
             int row = !call.ok() ? 2 : call.op().isRead() ? 0 : 1;
             int bucket = bucket(call.returned(), buckets);
             counts[row][bucket]++;

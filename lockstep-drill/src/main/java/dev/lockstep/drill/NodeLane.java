@@ -3,22 +3,22 @@ package dev.lockstep.drill;
 import java.util.List;
 
 /**
- * What one data node was during the drill.
+ * The states of one data node during the drill.
  *
  * @param name such as {@code node-1}, or {@code shard 1 node-1} where there are several shards
  * @param spans without gaps, in the order of time
  */
 public record NodeLane(String name, List<Span> spans) {
 
-    /** What a data node says of itself, or that it does not. */
+    /** The role that a data node reports, or why it reports none. */
     public enum State {
         PRIMARY,
-        /** It says that it is primary, and another one has taken over. */
+        /** The node still reports that it is the primary, but another node has taken over. */
         OUSTED,
         REPLICA,
         /** A replica without a link to its primary, or receiving a full copy. */
         CATCHING_UP,
-        /** Its process lives and does not answer. */
+        /** The node's process is alive, but does not answer. */
         SILENT,
         DOWN
     }

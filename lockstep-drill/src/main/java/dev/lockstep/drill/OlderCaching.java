@@ -14,27 +14,26 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** A process that a deployment has not replaced yet: {@link LockstepCaching} with the classes of an older release. */
+/** A process that a rolling upgrade has not replaced yet: {@link LockstepCaching} with the classes of an older release. */
 final class OlderCaching implements Caching {
     private final Agreement agreement;
     private final Object redis;
     private final Object database;
     private final Object cache;
 
-    OlderCaching(OlderRelease release, Place place, Agreement agreement) throws Exception {
+    OlderCaching(OlderRelease release, ProcessSetup setup, Agreement agreement) throws Exception {
         this.agreement = agreement;
-        redis = call(release.its(Lockstep.class), "connect", place.redis());
+        redis = call(release.its(Lockstep.class), "connect", setup.redis());
         try {
-            // Its own connections come from outside the pool: else 41eb44d's writers stall after a fault of the
-            // database.
-            database = call(release.its(CachedDatabase.class), "of", redis, place.pool(), place.database());
+            // The cache's own connections bypass the pool. Otherwise 41eb44d's writers stall after a database fault.
+            database = call(release.its(CachedDatabase.class), "of", redis, setup.pool(), setup.database());
             Object loader = Proxy.newProxyInstance(
                     release,
                     new Class<?>[] {release.its(Loader.class)},
-                    (proxy, method, arguments) -> call(place.loader(), method.getName(), arguments));
+                    (proxy, method, arguments) -> call(setup.loader(), method.getName(), arguments));
             Object spec = call(release.its(CacheSpec.class), "of", call(release.its(ValueCodec.class), "text"));
             Object level = call(release.its(Agreement.class), "valueOf", agreement.name());
-            cache = call(database, "cache", place.name(), loader, call(spec, "agreement", level));
+            cache = call(database, "cache", setup.name(), loader, call(spec, "agreement", level));
         } catch (Exception e) {
             call(redis, "close");
             throw e;

@@ -29,7 +29,7 @@ final class OlderRelease extends URLClassLoader {
         return name.startsWith("dev/lockstep/") ? findResource(name) : super.getResource(name);
     }
 
-    /** Its class of the same name. */
+    /** The older release's class of the same name. */
     Class<?> its(Class<?> type) throws ClassNotFoundException {
         return loadClass(type.getName());
     }

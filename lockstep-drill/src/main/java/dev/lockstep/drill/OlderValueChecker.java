@@ -4,9 +4,9 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * Once a value is confirmed, the primary gives no older one, during the drill and after it, unless a failover lost it.
+ * Checks that the primary never returns a value older than a confirmed one, during or after the drill, unless a failover lost it.
  *
- * <p>What this catches is a write that was given up, stayed in a socket, and was applied over a newer one.
+ * <p>This catches a write that the client gave up on, that stayed in a socket, and that then overwrote a newer one.
  */
 final class OlderValueChecker implements Checker {
 
@@ -15,23 +15,23 @@ final class OlderValueChecker implements Checker {
         ConfirmedWrites confirmed = new ConfirmedWrites(history);
         List<Violation> violations = new ArrayList<>();
         long judged = 0;
-        for (Call read : history.calls()) {
-            if (read.op() != Op.READ_PRIMARY || !read.ok() || read.value() == Call.FOREIGN) {
+        for (RecordedCall read : history.calls()) {
+            if (read.op() != Op.READ_PRIMARY || !read.ok() || read.value() == RecordedCall.FOREIGN) {
                 continue;
             }
             judged++;
-            Call due = confirmed.newestBefore(read.key(), read.invoked(), read.returned());
+            RecordedCall due = confirmed.newestBefore(read.key(), read.invoked(), read.returned());
             if (due != null && read.value() < due.value()) {
-                violations.add(violation(read.returned(), Evidence.of(read, history.key(read)), due));
+                violations.add(violation(read.returned(), EvidenceText.of(read, history.key(read)), due));
             }
         }
         for (Key key : history.keys()) {
             long[] held = history.finals().get(key.id());
-            if (key.type() != Key.Type.REGISTER || held == null || held[0] == Call.FOREIGN) {
+            if (key.type() != Key.Type.REGISTER || held == null || held[0] == RecordedCall.FOREIGN) {
                 continue;
             }
             judged++;
-            Call due = confirmed.newestBefore(key.id(), Long.MAX_VALUE, Long.MAX_VALUE);
+            RecordedCall due = confirmed.newestBefore(key.id(), Long.MAX_VALUE, Long.MAX_VALUE);
             if (due != null && held[0] < due.value()) {
                 violations.add(violation(
                         due.returned(), "After the last call the primary held " + held[0] + " in " + key.name(), due));
@@ -40,11 +40,11 @@ final class OlderValueChecker implements Checker {
         return List.of(new Finding(Anomaly.OLDER_VALUE_RETURNED, judged, violations));
     }
 
-    private static Violation violation(long at, String seen, Call due) {
+    private static Violation violation(long at, String seen, RecordedCall due) {
         return new Violation(
                 Anomaly.OLDER_VALUE_RETURNED,
                 at,
-                seen + ", although " + due.value() + " was confirmed at " + Evidence.at(due.returned())
+                seen + ", although " + due.value() + " was confirmed at " + EvidenceText.at(due.returned())
                         + " and no failover can have lost it");
     }
 }

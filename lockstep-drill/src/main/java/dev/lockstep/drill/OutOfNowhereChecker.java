@@ -6,7 +6,7 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** Only what was written is ever read, and a write that was reported not applied never shows. */
+/** Checks that reads return only values that were written, and never a write that the client reported as not applied. */
 final class OutOfNowhereChecker implements Checker {
 
     @Override
@@ -14,12 +14,12 @@ final class OutOfNowhereChecker implements Checker {
         Writes writes = new Writes(history);
         List<Violation> violations = new ArrayList<>();
         long judged = 0;
-        for (Call read : history.calls()) {
+        for (RecordedCall read : history.calls()) {
             if (read.op().isRead() && read.ok()) {
                 judged++;
                 String wrong = writes.objection(read.key(), read.value(), read.returned());
                 if (wrong != null) {
-                    violations.add(violation(read.returned(), Evidence.of(read, history.key(read)) + wrong));
+                    violations.add(violation(read.returned(), EvidenceText.of(read, history.key(read)) + wrong));
                 }
             }
         }
@@ -45,11 +45,11 @@ final class OutOfNowhereChecker implements Checker {
     }
 
     private static final class Writes {
-        private final Map<Integer, Map<Long, Call>> byKey = new HashMap<>();
+        private final Map<Integer, Map<Long, RecordedCall>> byKey = new HashMap<>();
         private long end;
 
         Writes(History history) {
-            for (Call call : history.calls()) {
+            for (RecordedCall call : history.calls()) {
                 end = Math.max(end, call.returned());
                 if (call.op() == Op.WRITE || call.op().isAppend()) {
                     byKey.computeIfAbsent(call.key(), key -> new HashMap<>()).put(call.value(), call);
@@ -57,13 +57,13 @@ final class OutOfNowhereChecker implements Checker {
             }
         }
 
-        /** Why a value that was seen at a time should not have been; null if it may be. */
+        /** Why this value must not be visible at this time; null if it may be. */
         @Nullable
         String objection(int key, long value, long at) {
             if (value == 0) {
                 return null;
             }
-            Call write = byKey.getOrDefault(key, Map.of()).get(value);
+            RecordedCall write = byKey.getOrDefault(key, Map.of()).get(value);
             if (write == null || write.invoked() > at) {
                 return ", which nobody had written";
             }

@@ -1,22 +1,22 @@
 package dev.lockstep.drill;
 
 /**
- * How one call ended, as far as its caller was told.
+ * How one call ended, as the client reported it to the caller.
  *
- * @param failure what the caller was told, in a few words, the same for all failures of a sort; empty if it succeeded
+ * @param failure the reason in a few words, the same for all failures of a kind; empty if the call succeeded
  */
 record Outcome(Kind kind, String failure) {
 
     enum Kind {
-        /** It succeeded. */
+        /** The call succeeded. */
         OK,
-        /** It failed, and the caller was told that it was not applied. */
+        /** The call failed, and the client reported that it was not applied. */
         NOT_APPLIED,
-        /** It failed, and may have been applied or may yet be. */
+        /** The call failed, and may have been applied or may yet be. */
         UNKNOWN,
-        /** A write was executed, and its caller, who had asked for that, was told that too few replicas hold it yet. */
+        /** A durable write was executed, and the client reported that too few replicas hold it yet. */
         UNCONFIRMED,
-        /** A read was refused because what the session had seen no longer exists: the session was told so. */
+        /** The client refused a read, and so reported that what the session had seen no longer exists. */
         TOLD
     }
 

@@ -5,7 +5,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongSupplier;
 
-/** When a thread makes its next call: at a steady rate, without making up for what it has missed. Not thread-safe. */
+/** Paces a thread's calls at a steady rate, without making up for missed calls. Not thread-safe. */
 final class Pace {
     private final LongSupplier clock;
     private final long period;

@@ -24,9 +24,9 @@ final class Page {
         text("footer", "Written by lockstep drill. This page is one file and asks nothing of any network.");
     }
 
-    /** What stands in the template under this name, in double braces. */
+    /** Fills the template's placeholder of this name, which is in double braces. */
     Page text(String name, String text) {
-        return markup(name, Svg.escaped(text));
+        return markup(name, Markup.escaped(text));
     }
 
     /** The same, already escaped. */
@@ -57,13 +57,18 @@ final class Page {
         }
     }
 
-    /** What a colour of the picture means. */
-    static void colour(Svg legend, String fill, String text) {
+    /** Adds one colour and its meaning to a legend. */
+    static void colour(Markup legend, String fill, String text) {
         legend.add("<span><i style=\"background:" + fill + "\"></i>%s</span>", text);
     }
 
-    /** What the colours of a {@link TimelinePicture} mean, whoever is drilled. */
-    static void timeline(Svg legend) {
+    /**
+     * Adds a {@link TimelinePicture} with its script, its legend and its table of faults.
+     *
+     * @param marks the part of the legend that depends on the kind of drill
+     */
+    Page timeline(String picture, Markup marks, List<FaultWindow> faults) {
+        Markup legend = new Markup();
         for (NodeLane.State state : NodeLane.State.values()) {
             colour(legend, TimelinePicture.fill(state), TimelinePicture.word(state));
         }
@@ -71,11 +76,16 @@ final class Page {
         colour(legend, "var(--read)", "reads");
         colour(legend, "var(--fault-fill)", "fault");
         colour(legend, "var(--settle-fill)", "healed, not yet whole");
+        return markup("timeline", picture)
+                .markup("readout", "\n<p id=\"readout\">Point at the picture to read it.</p>\n")
+                .markup("script", "<script>\n" + resource("report.js") + "</script>\n")
+                .markup("legend", legend.toString() + marks)
+                .markup("faults", faults(faults));
     }
 
     /** The rows of a table of faults. */
-    static String faults(List<FaultWindow> faults) {
-        Svg rows = new Svg();
+    private static String faults(List<FaultWindow> faults) {
+        Markup rows = new Markup();
         rows.add("<tr><th></th><th>fault</th><th>began</th><th>healed</th><th>deployment whole again</th></tr>");
         for (int i = 0; i < faults.size(); i++) {
             FaultWindow fault = faults.get(i);
@@ -84,15 +94,15 @@ final class Page {
                     i + 1,
                     fault.text(),
                     fault.kind().id(),
-                    Evidence.at(fault.fromNanos()),
-                    Evidence.at(fault.healedNanos()),
-                    Evidence.at(fault.settledNanos()));
+                    EvidenceText.at(fault.fromNanos()),
+                    EvidenceText.at(fault.healedNanos()),
+                    EvidenceText.at(fault.settledNanos()));
         }
         return rows.toString();
     }
 
-    /** Figures under a title, each with the name of whose it is; the first one stands out. */
-    static void tile(Svg tiles, String title, List<String> names, List<String> figures) {
+    /** Adds a tile of named figures under a title. The first figure is highlighted. */
+    static void tile(Markup tiles, String title, List<String> names, List<String> figures) {
         tiles.add("<div class=\"tile\"><h3>%s</h3><dl>", title);
         for (int i = 0; i < names.size(); i++) {
             String main = i == 0 ? " class=\"main\"" : "";
@@ -105,10 +115,10 @@ final class Page {
      * The rows of a table of verdicts.
      *
      * @param names of the columns
-     * @param meaning of a row, by its title; empty if that says enough
+     * @param meaning explains a row by its title; empty if the title is enough
      */
     static String table(List<String> names, List<VerdictTable.Row> rows, UnaryOperator<String> meaning) {
-        Svg table = new Svg();
+        Markup table = new Markup();
         table.add("<tr><th></th>");
         names.forEach(name -> table.add("<th>%s</th>", name));
         table.add("</tr>");
@@ -127,7 +137,7 @@ final class Page {
         return table.toString();
     }
 
-    private static void cells(Svg rows, VerdictTable.Row row) {
+    private static void cells(Markup rows, VerdictTable.Row row) {
         for (int i = 0; i < row.cells().size(); i++) {
             String cell = row.cells().get(i);
             if (row.title().equals("verdict")) {
@@ -141,13 +151,13 @@ final class Page {
     }
 
     /** A column of settings. */
-    static void list(Svg text, String title, List<String> lines) {
+    static void list(Markup text, String title, List<String> lines) {
         text.add("<div><h3>%s</h3><ul>", title);
         lines.forEach(line -> text.add("<li><code>%s</code></li>", line));
         text.add("</ul></div>");
     }
 
-    /** What comes with the program. */
+    /** Reads a resource from the jar. */
     static String resource(String name) {
         try (InputStream in = Objects.requireNonNull(Page.class.getResourceAsStream(name))) {
             return new String(in.readAllBytes(), StandardCharsets.UTF_8);

@@ -6,8 +6,8 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * Which shard may have owned which slot when: who owned them at the beginning, and every move since. Shards are numbers
- * from 0; a deployment of one shard owns all slots with it for ever. Thread-safe.
+ * Which shard may have owned which slot at which time: the initial owners, and every move since. Shards are numbered from 0. In a
+ * deployment of one shard, that shard always owns all slots. Thread-safe.
  */
 final class Placement {
     static final int SLOTS = 16_384;
@@ -34,7 +34,7 @@ final class Placement {
         this.moves.addAll(moves);
     }
 
-    /** Of a deployment that has one shard. */
+    /** The placement of a deployment that has one shard. */
     static Placement single() {
         return new Placement(new int[SLOTS], 1, List.of());
     }
@@ -44,7 +44,6 @@ final class Placement {
         return new Placement(first, shards, List.of());
     }
 
-    /** How many shards there are. */
     int shards() {
         return shards;
     }
@@ -53,12 +52,12 @@ final class Placement {
         moves.add(move);
     }
 
-    /** A move that was begun has arrived. */
+    /** Records that a move has completed. */
     synchronized void ends(Move move, long at) {
         moves.replaceAll(m -> m.equals(move) ? new Move(m.slots, m.from, m.to, m.began, at) : m);
     }
 
-    /** As it is now; later moves do not change it. */
+    /** A copy that later moves do not change. */
     synchronized Placement snapshot() {
         return new Placement(first, shards, moves);
     }
@@ -67,7 +66,7 @@ final class Placement {
         return List.copyOf(moves);
     }
 
-    /** The slots whose last known owner is this shard, those aside that are on their way. */
+    /** The slots whose last known owner is this shard, except those that are moving. */
     synchronized BitSet ownedBy(int shard) {
         BitSet owned = new BitSet(SLOTS);
         for (int slot = 0; slot < SLOTS; slot++) {
@@ -105,7 +104,7 @@ final class Placement {
         return true;
     }
 
-    /** By when the slot had arrived for the last time, of moves to this shard that began until then; the least if never. */
+    /** When the slot last arrived at this shard, among the moves that began by {@code until}; {@link Long#MIN_VALUE} if never. */
     synchronized long arrival(int shard, int slot, long until) {
         long arrival = Long.MIN_VALUE;
         for (Move move : moves) {

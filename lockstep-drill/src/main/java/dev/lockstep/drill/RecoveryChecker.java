@@ -10,7 +10,7 @@ import java.util.Map;
 import java.util.stream.Stream;
 
 /**
- * Finds when writers were back after each fault of the database. A pure function.
+ * Finds when writers had recovered after each fault of the database. A pure function.
  *
  * <p>Writers are back when each of them has finished two transactions since the database accepted writes again, and none stalls
  * for more than two seconds from then until the next fault. A fault of Redis holds up only writers with a cache, so their two

@@ -13,7 +13,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.stream.IntStream;
 
-/** Calls into classes that a drill gets only when it runs. */
+/** Calls classes that a drill loads only at run time. */
 final class Reflection {
 
     private Reflection() {}

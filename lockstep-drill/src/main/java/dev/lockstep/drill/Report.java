@@ -49,11 +49,7 @@ public final class Report {
                 .text("lead", Headline.lead(result))
                 .text("about", about())
                 .markup("tiles", tiles())
-                .markup("timeline", TimelinePicture.of(result))
-                .markup("readout", "\n<p id=\"readout\">Point at the picture to read it.</p>\n")
-                .markup("script", "<script>\n" + Page.resource("report.js") + "</script>\n")
-                .markup("legend", legend())
-                .markup("faults", Page.faults(result.faults()))
+                .timeline(TimelinePicture.of(result), marks(), result.faults())
                 .markup("table", Page.table(names(), VerdictTable.rows(result), Report::meaning))
                 .text("meaning", MEANING)
                 .markup("evidence", evidence())
@@ -76,7 +72,7 @@ public final class Report {
     }
 
     private String tiles() {
-        Svg tiles = new Svg();
+        Markup tiles = new Markup();
         tile(tiles, "Broken promises", client -> VerdictTable.number(client.violations()));
         tile(
                 tiles,
@@ -93,7 +89,7 @@ public final class Report {
         return tiles.toString();
     }
 
-    private void tile(Svg tiles, String title, Function<ClientResult, String> figure) {
+    private void tile(Markup tiles, String title, Function<ClientResult, String> figure) {
         Page.tile(tiles, title, names(), result.clients().stream().map(figure).toList());
     }
 
@@ -101,12 +97,11 @@ public final class Report {
         return result.clients().stream().map(ClientResult::name).toList();
     }
 
-    private static String legend() {
-        Svg legend = new Svg();
-        Page.timeline(legend);
+    private static Markup marks() {
+        Markup legend = new Markup();
         Page.colour(legend, "var(--bad)", "below the line: calls failed; above: promises broken");
         Page.colour(legend, "var(--catching)", "below the line: " + VerdictTable.UNCONFIRMED);
-        return legend.toString();
+        return legend;
     }
 
     private static String meaning(String title) {
@@ -119,7 +114,7 @@ public final class Report {
     }
 
     private String evidence() {
-        Svg text = new Svg();
+        Markup text = new Markup();
         for (ClientResult client : result.clients()) {
             for (String reason : client.verdict().kind() == Verdict.Kind.UNKNOWN
                     ? client.verdict().reasons()
@@ -150,7 +145,7 @@ public final class Report {
         return text.toString();
     }
 
-    private static void findings(ClientResult client, Finding finding, Svg text) {
+    private static void findings(ClientResult client, Finding finding, Markup text) {
         int count = finding.violations().size();
         if (count == 0) {
             return;
@@ -171,7 +166,7 @@ public final class Report {
     }
 
     private String settings() {
-        Svg text = new Svg();
+        Markup text = new Markup();
         Page.list(text, "Servers", result.servers());
         result.clients().forEach(client -> Page.list(text, client.name(), client.settings()));
         return text.toString();

@@ -9,12 +9,11 @@ import java.util.SplittableRandom;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which faults begin when. Made from a seed and nothing else.
+ * Which faults begin when. A schedule depends only on its seed.
  *
- * <p>The deployment can recover from every schedule: faults of data nodes of one shard do not overlap each other, and no
- * two primaries of a cluster are struck at once, which leaves a majority to elect a third; what may overlap them takes no
- * copy away and leaves a majority of the Sentinels. Times are the earliest ones: a fault that would meet a
- * deployment which has not recovered from the one before waits for it.
+ * <p>The deployment can recover from every schedule. Faults of one shard's data nodes never overlap. No two primaries of a cluster are
+ * struck at once, so a majority remains for an election. A fault that overlaps these removes no copy, and leaves a majority of the
+ * Sentinels. Times are the earliest possible: a fault waits until the deployment has recovered from the one before.
  *
  * @param length of the whole drill, from the first call to the last
  */
@@ -29,7 +28,7 @@ record Schedule(List<Step> steps, Duration length) {
             FaultKind.KILL_SENTINEL,
             FaultKind.PAUSE_SENTINEL);
 
-    /** Whether it may overlap any other fault, since it takes no copy away. */
+    /** Whether this kind may overlap any other fault, since it removes no copy of the data. */
     static boolean isCompanion(FaultKind kind) {
         return COMPANIONS.contains(kind);
     }
@@ -40,8 +39,8 @@ record Schedule(List<Step> steps, Duration length) {
     }
 
     /**
-     * A Sentinel that was frozen for two seconds takes no part in anything for the next thirty: it mistrusts its clock, which
-     * Redis calls TILT. With another one struck meanwhile no majority is left, so all such faults strike the same.
+     * A Sentinel that was frozen for two seconds enters TILT mode, and does not act for the next thirty. If another one were struck
+     * meanwhile, no majority would be left. So all such faults strike the same Sentinel.
      */
     private static List<Step> strikingOneSentinel(List<Step> steps) {
         List<Step> all = new ArrayList<>();
@@ -89,7 +88,7 @@ record Schedule(List<Step> steps, Duration length) {
     }
 
     /**
-     * Another schedule for each seed.
+     * A different schedule for each seed.
      *
      * @param kinds the faults to choose from, not empty
      */
@@ -102,7 +101,7 @@ record Schedule(List<Step> steps, Duration length) {
         long at = 2_000L + random.nextInt(1_000);
         while (true) {
             if (deck.isEmpty()) {
-                deck.addAll(choice); // dealt like cards, so that a short drill does not draw one kind again and again
+                deck.addAll(choice); // draw without replacement, so that a short drill does not repeat one kind
             }
             Fault fault = fault(deck.remove(random.nextInt(deck.size())), random);
             long ends = at + fault.lasting().toMillis();
@@ -134,8 +133,8 @@ record Schedule(List<Step> steps, Duration length) {
     }
 
     /**
-     * For a cache that must not show again what a failover brings back: the first fault loses writes, and every second one after
-     * it, if that is among the kinds. In 20 s there are two at least.
+     * A schedule for caches, which must not serve what a failover brings back. The first fault and every second one after it lose
+     * writes, if that is among the kinds. 20 s have at least two faults.
      */
     static Schedule losingWrites(DrillSettings.Topology topology, long seed, Duration length, Set<FaultKind> kinds) {
         SplittableRandom random = new SplittableRandom(seed);
@@ -171,18 +170,18 @@ record Schedule(List<Step> steps, Duration length) {
         return step.at().plus(step.fault().lasting()).toMillis();
     }
 
-    /** Another fault at about the same time; null if luck does not find one. */
+    /** Another fault at about the same time; null if the random draws find none. */
     private static @Nullable Step beside(
             Fault fault, long at, List<FaultKind> choice, SplittableRandom random, int shards) {
         Fault other = second(fault, choice, random, shards);
-        // Slots should be on their way already when the other fault strikes.
+        // Slots should already be moving when the other fault strikes.
         long begins = at + random.nextInt(600) - (other != null && movesSlots(other) ? 600 : 0);
         return other == null ? null : new Step(Duration.ofMillis(begins), other);
     }
 
-    /** A fault that strikes a cluster while another one is there; null if luck does not find one. */
+    /** A fault that strikes a cluster while another one is there; null if the random draws find none. */
     private static @Nullable Fault second(Fault first, List<FaultKind> choice, SplittableRandom random, int shards) {
-        // The hardest that can happen to a move is a failover of a shard that it concerns.
+        // The hardest case for a move is a failover of one of its two shards.
         if (first.kind().takesPrimary() && choice.contains(FaultKind.MOVE_SLOTS) && random.nextInt(3) > 0) {
             Fault move = new Fault(FaultKind.MOVE_SLOTS, Duration.ZERO, first.pick(), Duration.ZERO);
             if (mayOverlap(first, move, shards)) {
@@ -199,8 +198,8 @@ record Schedule(List<Step> steps, Duration length) {
     }
 
     /**
-     * Whether two faults, neither of them a companion, may be there at once: in different shards of a cluster, only one of
-     * them of a primary, and not while nodes come and go. Slots may move meanwhile, as long as their keys can.
+     * Whether two faults, neither of them a companion, may overlap. They must strike different shards of a cluster, at most one may
+     * strike a primary, and neither may add or remove nodes. Slots may move meanwhile, as long as their keys can.
      */
     static boolean mayOverlap(Fault one, Fault other, int shards) {
         if (shards == 1 || !bearsCompany(one.kind()) || !bearsCompany(other.kind())) {
@@ -214,8 +213,8 @@ record Schedule(List<Step> steps, Duration length) {
     }
 
     /**
-     * A primary that imports slots takes a new epoch for each without asking anybody. One that is replaced and yet alive may
-     * take the very epoch in which its replica was elected, and then keep the slots: Redis leaves such a shard in two parts.
+     * A primary that imports slots takes a new epoch for each one without a vote. If it is replaced but still alive, it may take the
+     * very epoch in which its replica was elected, and keep the slots. Redis then leaves the shard split in two.
      */
     private static boolean mayMeet(Fault move, Fault other, int shards) {
         boolean outlives = other.kind() == FaultKind.PROMOTE_REPLICA
@@ -236,7 +235,7 @@ record Schedule(List<Step> steps, Duration length) {
         return kind.takesPrimary() || kind.target() == FaultKind.Target.PRIMARY;
     }
 
-    /** Not while the number of nodes changes, which waits for everyone who watches, nor where all of a shard's data goes. */
+    /** False for faults that add or remove nodes, which wait for all observers, and for the fault that empties a shard. */
     private static boolean bearsCompany(FaultKind kind) {
         return !isCompanion(kind)
                 && kind != FaultKind.ADD_REPLICA
@@ -261,7 +260,7 @@ record Schedule(List<Step> steps, Duration length) {
                 slow ? Duration.ofMillis(10L + random.nextInt(90)) : Duration.ZERO);
     }
 
-    /** How long the deployment is usually not whole after the fault was healed, in milliseconds. */
+    /** How long the deployment usually needs to recover after the fault is healed, in milliseconds. */
     private static long settling(FaultKind kind) {
         return kind.takesPrimary() ? 5_000 : 2_000;
     }

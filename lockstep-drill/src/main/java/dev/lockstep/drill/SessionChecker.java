@@ -7,11 +7,11 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A session reads its own writes, never goes back in time, and is told when a failover makes that impossible.
+ * Checks that a session reads its own writes and never goes back in time, or gets a report when a failover makes that impossible.
  *
- * <p>One pass over the history in the order of time. Every key has one writer and growing values, so what a session may
- * still read is one number per session and key: its floor. Calls that overlap bind nobody: a floor counts only for
- * reads invoked after the call that set it had returned.
+ * <p>One pass over the history in the order of time. Every key has one writer and growing values, so what a session may still read is
+ * one number per session and key: its floor. Overlapping calls do not constrain each other: a floor counts only for reads invoked
+ * after the call that set it had returned.
  */
 final class SessionChecker implements Checker {
 
@@ -19,8 +19,8 @@ final class SessionChecker implements Checker {
     public List<Finding> check(History history) {
         Pass pass = new Pass(history);
         long judged = 0;
-        for (Call read : history.calls()) {
-            if (read.op().isSessionRead() && read.ok() && read.value() != Call.FOREIGN) {
+        for (RecordedCall read : history.calls()) {
+            if (read.op().isSessionRead() && read.ok() && read.value() != RecordedCall.FOREIGN) {
                 judged++;
                 pass.check(read);
             }
@@ -36,17 +36,17 @@ final class SessionChecker implements Checker {
         return findings;
     }
 
-    private record Seat(int session, int key) {}
+    private record SessionKey(int session, int key) {}
 
     private record Scope(int session, int shard) {}
 
     /** The newest call by which a session wrote, and by which it read, one key. */
     private static final class Floor {
         @Nullable
-        Call written;
+        RecordedCall written;
 
         @Nullable
-        Call read;
+        RecordedCall read;
 
         long since() {
             return Math.min(
@@ -58,8 +58,8 @@ final class SessionChecker implements Checker {
     private static final class Pass {
         private final History history;
         private final LossWindows losses;
-        private final List<Call> byReturn;
-        private final Map<Seat, Floor> floors = new HashMap<>();
+        private final List<RecordedCall> byReturn;
+        private final Map<SessionKey, Floor> floors = new HashMap<>();
         private final Map<Scope, Long> lastTold = new HashMap<>();
         private final List<Violation> violations = new ArrayList<>();
         private int nextReturn;
@@ -71,9 +71,9 @@ final class SessionChecker implements Checker {
             this.byReturn = history.callsByReturn();
         }
 
-        void check(Call read) {
+        void check(RecordedCall read) {
             advanceTo(read.invoked());
-            Floor floor = floors.get(new Seat(read.actor().session(), read.key()));
+            Floor floor = floors.get(new SessionKey(read.actor().session(), read.key()));
             if (floor == null || toldDuring(read, floor)) {
                 return;
             }
@@ -84,7 +84,7 @@ final class SessionChecker implements Checker {
             }
         }
 
-        private void violate(Call read, Call floor, Anomaly anomaly, String how) {
+        private void violate(RecordedCall read, RecordedCall floor, Anomaly anomaly, String how) {
             int slot = history.key(read).slot();
             if (losses.mayBeUndone(slot, floor.returned(), read.returned())) {
                 return;
@@ -93,16 +93,16 @@ final class SessionChecker implements Checker {
             violations.add(new Violation(
                     rolledBack ? Anomaly.ROLLBACK_NOT_REPORTED : anomaly,
                     read.returned(),
-                    Evidence.of(read, history.key(read)) + ", although "
+                    EvidenceText.of(read, history.key(read)) + ", although "
                             + floor.actor().label() + " " + how + " "
-                            + floor.value() + " at " + Evidence.at(floor.returned())
+                            + floor.value() + " at " + EvidenceText.at(floor.returned())
                             + (rolledBack ? "; a failover undid it and nobody said so" : "")));
         }
 
         private void advanceTo(long now) {
-            List<Told> told = history.told();
+            List<ReportedRollback> told = history.told();
             for (; nextTold < told.size() && told.get(nextTold).at() <= now; nextTold++) {
-                Told one = told.get(nextTold);
+                ReportedRollback one = told.get(nextTold);
                 lastTold.put(new Scope(one.session(), one.shard()), one.at());
                 floors.entrySet()
                         .removeIf(seat -> seat.getKey().session == one.session()
@@ -113,7 +113,7 @@ final class SessionChecker implements Checker {
             }
         }
 
-        private void raise(Call call) {
+        private void raise(RecordedCall call) {
             boolean write = call.op() == Op.WRITE;
             if (!call.ok() || !(write || call.op().isSessionRead())) {
                 return;
@@ -124,10 +124,10 @@ final class SessionChecker implements Checker {
                 if (told != null
                         && call.invoked() <= told
                         && history.placement().mayHold(shard, history.key(call).slot(), call.invoked(), told)) {
-                    return; // it may have stood on what the session was told is gone
+                    return; // the call may have relied on data that the rollback removed
                 }
             }
-            Floor floor = floors.computeIfAbsent(new Seat(session, call.key()), seat -> new Floor());
+            Floor floor = floors.computeIfAbsent(new SessionKey(session, call.key()), seat -> new Floor());
             if (write) {
                 floor.written = newer(floor.written, call);
             } else {
@@ -135,12 +135,12 @@ final class SessionChecker implements Checker {
             }
         }
 
-        private static Call newer(@Nullable Call known, Call call) {
+        private static RecordedCall newer(@Nullable RecordedCall known, RecordedCall call) {
             return known == null || call.value() > known.value() ? call : known;
         }
 
-        private boolean toldDuring(Call read, Floor floor) {
-            List<Told> told = history.told();
+        private boolean toldDuring(RecordedCall read, Floor floor) {
+            List<ReportedRollback> told = history.told();
             for (int i = nextTold; i < told.size() && told.get(i).at() <= read.returned(); i++) {
                 if (told.get(i).session() == read.actor().session()
                         && concerns(told.get(i), history.key(read), floor, read.returned())) {
@@ -150,8 +150,8 @@ final class SessionChecker implements Checker {
             return false;
         }
 
-        /** Whether the shard of which the session was told may have had the key since it was seen. */
-        private boolean concerns(Told told, Key key, Floor floor, long until) {
+        /** Whether the shard of the reported rollback may have had the key since the session saw it. */
+        private boolean concerns(ReportedRollback told, Key key, Floor floor, long until) {
             return history.placement().mayHold(told.shard(), key.slot(), floor.since(), until);
         }
     }

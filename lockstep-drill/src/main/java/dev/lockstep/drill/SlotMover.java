@@ -9,11 +9,11 @@ import java.util.Set;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * A move of slots, with the workload's keys in them, from one shard of a cluster to the next, for as long as it takes: when
- * a node dies meanwhile, it goes on with the primaries that the two shards have then.
+ * Moves slots with the workload's keys from one shard of a cluster to another. If a node dies meanwhile, the move continues with the
+ * current primaries of the two shards.
  */
 final class SlotMover {
-    /** Slots around each that has keys go too, so that a few hundred are on their way. */
+    /** The neighbours of each slot with keys move too, so that a few hundred slots move. */
     private static final int AROUND = 8;
 
     private static final int MOST = 300;
@@ -21,27 +21,27 @@ final class SlotMover {
     private static final long PAUSE_NANOS = 200_000_000;
     private static final int TRIES = 300;
 
-    private final Ground ground;
+    private final FaultContext context;
     private final Placement.Move move;
 
-    SlotMover(Ground ground, Fault fault) {
-        this.ground = ground;
-        int shards = ground.witnesses().count();
+    SlotMover(FaultContext context, Fault fault) {
+        this.context = context;
+        int shards = context.observed().count();
         int from = fault.shard(shards);
         this.move = new Placement.Move(
                 slots(from, fault.pick()),
                 from,
                 fault.destination(shards),
-                ground.clock().getAsLong(),
+                context.clock().getAsLong(),
                 Long.MAX_VALUE);
-        ground.placement().begins(move);
+        context.placement().begins(move);
     }
 
     /** Every second slot with keys, at most, and those around it. */
     private Set<Integer> slots(int from, int choice) {
-        BitSet owned = ground.placement().ownedBy(from);
+        BitSet owned = context.placement().ownedBy(from);
         List<Integer> withKeys =
-                ground.keySlots().stream().filter(owned::get).sorted().toList();
+                context.keySlots().stream().filter(owned::get).sorted().toList();
         Set<Integer> slots = new HashSet<>();
         for (int i = choice % 2; i < withKeys.size() && slots.size() < MOST; i += 2) {
             int middle = withKeys.get(i);
@@ -54,21 +54,21 @@ final class SlotMover {
         return slots;
     }
 
-    /** How it is named in a report. */
+    /** The name of the move in a report. */
     String name() {
         return move.slots().size() + " slots of shard " + (move.from() + 1);
     }
 
-    /** Moves them. Returns its name when all have arrived. */
+    /** Moves the slots, and returns the move's name when all have arrived. */
     String run() {
         List<Integer> slots = move.slots().stream().sorted().toList();
         for (int tries = 1; ; tries++) {
             try {
-                LocalServer from = ground.primary(move.from());
-                LocalServer to = ground.primary(move.to());
+                LocalServer from = context.primary(move.from());
+                LocalServer to = context.primary(move.to());
                 if (gather(slots, from, to)
-                        && ground.deployment().moveSlots(from, to, slots).run()) {
-                    ground.placement().ends(move, ground.clock().getAsLong());
+                        && context.deployment().moveSlots(from, to, slots).run()) {
+                    context.placement().ends(move, context.clock().getAsLong());
                     return name();
                 }
             } catch (LocalRedisException e) {
@@ -81,12 +81,12 @@ final class SlotMover {
     }
 
     /**
-     * A target that dies with slots of which its replica has not heard stays a primary for these alone when it comes back. Without
-     * them it follows the one that has replaced it.
+     * Collects the slots from other owners. A target that dies before its replica hears of new slots comes back as the primary of just
+     * those slots. Once it loses them, it follows the node that replaced it.
      */
     private boolean gather(List<Integer> slots, LocalServer from, LocalServer to) {
-        return SlotOwners.elsewhere(ground.deployment(), slots, from, to).entrySet().stream()
-                .allMatch(owned -> ground.deployment()
+        return SlotOwners.elsewhere(context.deployment(), slots, from, to).entrySet().stream()
+                .allMatch(owned -> context.deployment()
                         .moveSlots(owned.getKey(), to, owned.getValue())
                         .run());
     }

@@ -9,33 +9,33 @@ import java.util.function.Function;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** Who owns which slot, asked of the servers: of a cluster a reading of {@code CLUSTER SLOTS}. */
+/** Asks the servers which node owns which slot, in a cluster with {@code CLUSTER SLOTS}. */
 final class SlotOwners {
 
     private SlotOwners() {}
 
-    /** The beginning of a drill: shards are numbered as their primaries are now. */
-    static Placement number(LocalDeployment deployment, Witnesses witnesses) {
-        if (witnesses.count() == 1) {
+    /** Numbers the shards by their current primaries, at the start of a drill. */
+    static Placement number(LocalDeployment deployment, ObservedShards observed) {
+        if (observed.count() == 1) {
             return Placement.single();
         }
         List<LocalServer> primaries = deployment.primaries();
         for (int shard = 0; shard < primaries.size(); shard++) {
             LocalServer primary = primaries.get(shard);
-            witnesses.belongs(primary.name(), primary.port(), shard);
-            // Now, since one of them may be a primary when it is first asked.
+            observed.belongs(primary.name(), primary.port(), shard);
+            // Assign the replicas now, since one of them may be a primary by its first poll.
             for (LocalServer replica : deployment.replicas(primary)) {
-                witnesses.belongs(replica.name(), replica.port(), shard);
+                observed.belongs(replica.name(), replica.port(), shard);
             }
         }
         int[] shards = ports(primaries.get(0));
         for (int slot = 0; slot < shards.length; slot++) {
-            shards[slot] = witnesses.shardAt(shards[slot]);
+            shards[slot] = observed.shardAt(shards[slot]);
         }
-        return Placement.of(shards, witnesses.count());
+        return Placement.of(shards, observed.count());
     }
 
-    /** Who holds a key now; null if nobody does. */
+    /** Finds the server that holds a key now; null if none does. */
     static Function<Key, @Nullable LocalServer> holders(LocalDeployment deployment, int shards) {
         LocalServer primary = deployment.primary();
         if (shards == 1) {
@@ -47,7 +47,7 @@ final class SlotOwners {
         return key -> byPort.get(ports[key.slot()]);
     }
 
-    /** The slots that neither of two nodes owns, by their owners, by the word of the second one. */
+    /** The slots that neither of the two nodes owns, grouped by owner, as {@code to} sees it. */
     static Map<LocalServer, List<Integer>> elsewhere(
             LocalDeployment deployment, List<Integer> slots, LocalServer from, LocalServer to) {
         int[] ports = ports(to);
@@ -62,7 +62,7 @@ final class SlotOwners {
         return elsewhere;
     }
 
-    /** For each slot the port of its owner by the word of one node; 0 if it has none. */
+    /** The port of each slot's owner as one node sees it; 0 for a slot without an owner. */
     private static int[] ports(LocalServer node) {
         int[] ports = new int[Placement.SLOTS];
         if (node.command("CLUSTER", "SLOTS") instanceof List<?> ranges) {

@@ -3,7 +3,7 @@ package dev.lockstep.drill;
 import java.util.ArrayList;
 import java.util.List;
 
-/** A bounded read, also of a near cache, sees every value that anyone had been confirmed longer ago than its bound, counted from its start. */
+/** Checks that a bounded read, also from a near cache, sees every write that was confirmed more than its bound before it began. */
 final class StalenessChecker implements Checker {
 
     @Override
@@ -17,18 +17,18 @@ final class StalenessChecker implements Checker {
     private static Finding check(History history, ConfirmedWrites confirmed, Op op, Anomaly anomaly) {
         List<Violation> violations = new ArrayList<>();
         long judged = 0;
-        for (Call read : history.calls()) {
-            if (read.op() != op || !read.ok() || read.value() == Call.FOREIGN) {
+        for (RecordedCall read : history.calls()) {
+            if (read.op() != op || !read.ok() || read.value() == RecordedCall.FOREIGN) {
                 continue;
             }
             judged++;
             long limit = read.invoked() - read.actor().boundNanos();
-            Call due = confirmed.newestBefore(read.key(), limit, read.returned());
+            RecordedCall due = confirmed.newestBefore(read.key(), limit, read.returned());
             if (due != null && read.value() < due.value()) {
                 violations.add(new Violation(
                         anomaly,
                         read.returned(),
-                        Evidence.of(read, history.key(read)) + ", although " + due.value() + " was confirmed "
+                        EvidenceText.of(read, history.key(read)) + ", although " + due.value() + " was confirmed "
                                 + (read.invoked() - due.returned()) / 1_000_000 + " ms before the read began"));
             }
         }

@@ -16,9 +16,9 @@ interface Subject extends AutoCloseable {
      *
      * @param primaryPort whether a port is that of a primary now: for counting which reads a replica answered, never for
      *     routing
-     * @param shardNumber the number of the shard that the client calls by a name: for the history, never for routing
+     * @param shardNumber maps the client's name of a shard to its number: for the history, never for routing
      */
-    record Stage(
+    record Context(
             String uri,
             Duration timeout,
             LongSupplier clock,
@@ -27,36 +27,36 @@ interface Subject extends AutoCloseable {
 
     /** Connects to the servers of a drill. */
     interface Connector {
-        Subject connect(Stage stage);
+        Subject connect(Context context);
     }
 
     /** Such as {@code Lockstep}. */
     String name();
 
-    /** What of it is not a default, one line each, without secrets. */
+    /** The client's settings that are not defaults, one line each, without secrets. */
     List<String> settings();
 
-    /** What one thread calls. Several actors of {@link Actor#SHARED} share what they have seen. */
+    /** Opens the calls of one thread. Actors of {@link Actor#SHARED} share what they have seen. */
     Session session(Actor actor);
 
-    /** How a failed call is to be understood. */
+    /** Classifies a failed call. */
     Outcome outcome(RuntimeException failure);
 
-    /** Whether it can ask that replicas hold a write, and be told that too few do. */
+    /** Whether the client can make durable writes, and reports when too few replicas hold one. */
     default boolean asksForReplicas() {
         return false;
     }
 
-    /** When which session was told that what it had seen is gone. */
-    List<Told> told();
+    /** The rollbacks that the client reported to its sessions. */
+    List<ReportedRollback> told();
 
-    /** How many acknowledged writes to each key the client has told to be lost; empty if it tells of none. */
+    /** How many acknowledged writes to each key the client reported as lost; empty if it reported none. */
     default Map<String, Long> lost() {
         return Map.of();
     }
 
-    /** When which shard was told to have lost, perhaps, even what all its replicas had held. */
-    default List<Tellings.Emptied> emptied() {
+    /** The client's reports that a shard may have lost even what all its replicas held. */
+    default List<ClientReports.Emptied> emptied() {
         return List.of();
     }
 

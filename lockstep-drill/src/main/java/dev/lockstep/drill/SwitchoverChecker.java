@@ -4,8 +4,8 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * A switchover loses no acknowledged write, durable or not. Judged are appends that returned while nothing else was done to
- * the shard.
+ * Checks that a switchover loses no acknowledged write, durable or not. It judges the appends that returned while the shard had no
+ * other fault.
  */
 final class SwitchoverChecker implements Checker {
     private final List<FaultWindow> faults;
@@ -14,7 +14,7 @@ final class SwitchoverChecker implements Checker {
         this.faults = List.copyOf(faults);
     }
 
-    /** Nothing at all if there was no switchover that could be judged. */
+    /** Returns no finding if no switchover could be judged. */
     @Override
     public List<Finding> check(History history) {
         List<FaultWindow> planned = faults.stream()
@@ -29,7 +29,7 @@ final class SwitchoverChecker implements Checker {
         List<Violation> violations = new ArrayList<>();
         for (FaultWindow switchover : planned) {
             for (Acknowledged appends : lists) {
-                List<Call> gone = within(switchover, appends.gone(), history).stream()
+                List<RecordedCall> gone = within(switchover, appends.gone(), history).stream()
                         .filter(append -> faults.stream().noneMatch(it -> it.mayHaveEmptied(history, append)))
                         .toList();
                 judged += gone.size()
@@ -40,8 +40,8 @@ final class SwitchoverChecker implements Checker {
         return judged == 0 ? List.of() : List.of(new Finding(Anomaly.LOST_IN_SWITCHOVER, judged, violations));
     }
 
-    /** Those that returned while it was going on, on its shard and no other. */
-    private static List<Call> within(FaultWindow switchover, List<Call> appends, History history) {
+    /** The appends that returned during the switchover, and that certainly went to its shard. */
+    private static List<RecordedCall> within(FaultWindow switchover, List<RecordedCall> appends, History history) {
         return appends.stream()
                 .filter(append -> append.returned() >= switchover.fromNanos()
                         && append.returned() <= switchover.healedNanos()
@@ -54,11 +54,11 @@ final class SwitchoverChecker implements Checker {
                 .toList();
     }
 
-    private static Violation violation(Call append, FaultWindow switchover, Key key) {
+    private static Violation violation(RecordedCall append, FaultWindow switchover, Key key) {
         return new Violation(
                 Anomaly.LOST_IN_SWITCHOVER,
                 append.returned(),
-                "Element " + append.value() + " was acknowledged at " + Evidence.at(append.returned())
+                "Element " + append.value() + " was acknowledged at " + EvidenceText.at(append.returned())
                         + ", in the switchover to " + switchover.target() + ", and is not in " + key.name());
     }
 

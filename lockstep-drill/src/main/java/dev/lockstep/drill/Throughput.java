@@ -30,7 +30,7 @@ public record Throughput(
         unconfirmed = List.copyOf(unconfirmed);
     }
 
-    /** Of a client that asks for no replicas. */
+    /** For a client that makes no durable writes. */
     public Throughput(
             long bucketNanos,
             List<Integer> reads,
@@ -40,7 +40,7 @@ public record Throughput(
         this(bucketNanos, reads, writes, failed, violations, Collections.nCopies(failed.size(), 0));
     }
 
-    /** Failed calls without what their callers had asked to be told. */
+    /** The failed calls, without durable writes that were only unconfirmed. */
     public List<Integer> callsFailed() {
         return IntStream.range(0, failed.size())
                 .mapToObj(i -> failed.get(i) - unconfirmed.get(i))

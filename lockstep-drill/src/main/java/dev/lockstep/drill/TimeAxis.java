@@ -3,14 +3,14 @@ package dev.lockstep.drill;
 import java.util.List;
 import java.util.stream.IntStream;
 
-/** The axis of time of a drill's picture, and what both pictures draw along it. */
+/** The time axis of a drill's pictures, and what they draw along it. */
 final class TimeAxis {
     static final double WIDTH = 1120;
     static final double LEFT = 112;
     static final double RIGHT = 1108;
     private static final double BADGE = 19;
 
-    private final Svg svg;
+    private final Markup svg;
     private final long length;
     private final double bottom;
     private final double left;
@@ -18,12 +18,12 @@ final class TimeAxis {
     private double lastBadge;
 
     /** @param length in nanoseconds, more than 0 */
-    TimeAxis(Svg svg, long length, double bottom) {
+    TimeAxis(Markup svg, long length, double bottom) {
         this(svg, length, bottom, LEFT, RIGHT);
     }
 
-    /** One that begins and ends elsewhere. */
-    TimeAxis(Svg svg, long length, double bottom, double left, double right) {
+    /** An axis with other left and right ends. */
+    TimeAxis(Markup svg, long length, double bottom, double left, double right) {
         this.svg = svg;
         this.length = length;
         this.bottom = bottom;
@@ -31,12 +31,12 @@ final class TimeAxis {
         this.right = right;
     }
 
-    /** Where a moment is. */
+    /** The x coordinate of a moment. */
     double x(long nanos) {
         return left + Math.max(0, Math.min(1, (double) nanos / length)) * (right - left);
     }
 
-    /** Lines and numbers of seconds. */
+    /** Draws the grid lines and their labels in seconds. */
     void draw() {
         for (int second : seconds()) {
             double x = x(second * 1_000_000_000L);
@@ -47,7 +47,7 @@ final class TimeAxis {
         }
     }
 
-    /** The seconds that are worth a number. */
+    /** The seconds that get a label. */
     List<Integer> seconds() {
         double last = length / 1e9;
         int step = last <= 20 ? 2 : last <= 60 ? 5 : last <= 180 ? 15 : 60;
@@ -56,7 +56,7 @@ final class TimeAxis {
                 .toList();
     }
 
-    /** A time behind all that is drawn later. */
+    /** Draws a period as a background band. */
     void band(double top, double from, double to, String fill) {
         if (to > from) {
             svg.add(
@@ -68,7 +68,7 @@ final class TimeAxis {
         }
     }
 
-    /** The number of a fault, beside the one before; returns where it stands. */
+    /** Draws a fault's number clear of the previous one, and returns its x coordinate. */
     double badge(double from, int number) {
         double badge = Math.max(from, lastBadge + BADGE);
         lastBadge = badge;

@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.stream.Collectors;
 
-/** The timeline of a drill as one SVG: faults, what every node was, and the calls of everybody who was drilled, on one axis. */
+/** The timeline of a drill as one SVG: the faults, each node's states, and the calls of each client or cache. */
 final class TimelinePicture {
     private static final double LANES = 40;
     private static final double BANDS = 30;
@@ -21,7 +21,7 @@ final class TimelinePicture {
     private final List<NodeLane> nodes;
     private final List<Chart> charts;
     private final long length;
-    private final Svg svg = new Svg();
+    private final Markup svg = new Markup();
     private final double chartsTop;
     private final double bottom;
     private final TimeAxis axis;
@@ -120,8 +120,8 @@ final class TimelinePicture {
                     lane.name() + " " + word(span.state()),
                     span.fromNanos() / 1e6,
                     span.toNanos() / 1e6,
-                    lane.name() + ": " + word(span.state()) + ", " + Evidence.at(span.fromNanos()) + " to "
-                            + Evidence.at(span.toNanos()));
+                    lane.name() + ": " + word(span.state()) + ", " + EvidenceText.at(span.fromNanos()) + " to "
+                            + EvidenceText.at(span.toNanos()));
             if (span.state() == NodeLane.State.CATCHING_UP
                     || span.state() == NodeLane.State.OUSTED
                     || span.state() == NodeLane.State.SILENT) {
@@ -204,7 +204,7 @@ final class TimelinePicture {
         svg.add("</g>");
     }
 
-    /** A long name takes two. */
+    /** Splits a long name into two lines. */
     private static List<String> lines(String name) {
         int end = name.length() <= NAME ? -1 : name.lastIndexOf(' ', NAME);
         return end < 0 ? List.of(name) : List.of(name.substring(0, end), name.substring(end + 1));
@@ -222,7 +222,7 @@ final class TimelinePicture {
         return numbers.stream().map(String::valueOf).collect(Collectors.joining(","));
     }
 
-    /** Calls over time as steps, so that a stall falls to the ground where it begins and rises where it ends. */
+    /** Draws calls over time as steps, so that the curve drops to zero exactly where a stall begins and rises where it ends. */
     private void area(List<Integer> lower, List<Integer> upper, double bottom, double scale, String fill) {
         StringBuilder path = new StringBuilder();
         long bucket = bucketMillis() * 1_000_000;

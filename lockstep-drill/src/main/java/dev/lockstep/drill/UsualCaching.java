@@ -28,10 +28,9 @@ final class UsualCaching implements Caching {
     private static final long PAUSE_MILLIS = 20;
     private static final long LONGEST_END_SECONDS = 60;
 
-    private final Place place;
+    private final ProcessSetup setup;
     private final boolean twice;
-    private final ClientResources resources = ClientResources.create();
-    private final LettuceLines lines;
+    private final LettuceConnections connections;
     private final LongAdder hits = new LongAdder();
     private final ScheduledExecutorService later = Executors.newScheduledThreadPool(4, task -> {
         Thread thread = new Thread(task, "drill-second-deletion");
@@ -40,19 +39,14 @@ final class UsualCaching implements Caching {
     });
 
     /** @param twice whether to delete before the commit, after it, and once more some time later */
-    UsualCaching(Place place, boolean twice) {
-        this.place = place;
+    UsualCaching(ProcessSetup setup, boolean twice) {
+        this.setup = setup;
         this.twice = twice;
-        try {
-            this.lines = LettuceLines.open(place.redis(), TIMEOUT, resources);
-        } catch (RuntimeException e) {
-            shutdown();
-            throw e;
-        }
+        this.connections = LettuceConnections.open(setup.redis(), TIMEOUT, ClientResources.create());
     }
 
     private String key(int row) {
-        return place.name() + ":" + row;
+        return setup.name() + ":" + row;
     }
 
     private String[] keys(List<Integer> rows) {
@@ -63,7 +57,7 @@ final class UsualCaching implements Caching {
     public @Nullable String get(int row) throws Exception {
         String value;
         try {
-            value = lines.primary().get(key(row));
+            value = connections.primary().get(key(row));
         } catch (RedisException | CancellationException e) {
             return load(row);
         }
@@ -79,7 +73,7 @@ final class UsualCaching implements Caching {
         Map<Integer, String> found = new HashMap<>();
         List<KeyValue<String, String>> values;
         try {
-            values = lines.primary().mget(keys(rows));
+            values = connections.primary().mget(keys(rows));
         } catch (RedisException | CancellationException e) {
             values = List.of();
         }
@@ -97,8 +91,8 @@ final class UsualCaching implements Caching {
     }
 
     private @Nullable String load(int row) throws Exception {
-        try (Connection connection = place.pool().getConnection()) {
-            return place.loader().load(connection, row);
+        try (Connection connection = setup.pool().getConnection()) {
+            return setup.loader().load(connection, row);
         }
     }
 
@@ -106,9 +100,9 @@ final class UsualCaching implements Caching {
         String value = load(row);
         if (value != null) {
             try {
-                lines.primary().set(key(row), value, SetArgs.Builder.ex(EXPIRY_SECONDS));
+                connections.primary().set(key(row), value, SetArgs.Builder.ex(EXPIRY_SECONDS));
             } catch (RedisException | CancellationException e) {
-                // Then the next one fills it.
+                // The next reader fills the key.
             }
         }
         return value;
@@ -138,7 +132,7 @@ final class UsualCaching implements Caching {
     private void delete(Changed changed) throws InterruptedException {
         while (true) {
             try {
-                lines.primary().del(keys(changed.evicted()));
+                connections.primary().del(keys(changed.evicted()));
                 return;
             } catch (RedisException | CancellationException e) {
                 TimeUnit.MILLISECONDS.sleep(PAUSE_MILLIS);
@@ -160,12 +154,6 @@ final class UsualCaching implements Caching {
     @Override
     public void close() {
         later.shutdownNow();
-        lines.end().run();
-        shutdown();
-    }
-
-    private void shutdown() {
-        // A cluster client may be looking at the topology at this moment, and would complain.
-        resources.shutdown(200, 2_000, TimeUnit.MILLISECONDS).awaitUninterruptibly(5, TimeUnit.SECONDS);
+        connections.end().run();
     }
 }

@@ -6,6 +6,8 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.function.Function;
+import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
 import java.util.stream.Collectors;
 
 /** The result of a drill as rows of one table: what was counted, and a cell for each client. */
@@ -23,7 +25,7 @@ public final class VerdictTable {
         }
     }
 
-    /** The title of the row that counts what {@link Figures#unconfirmed} does. */
+    /** The title of the row that shows {@link Figures#unconfirmed}. */
     static final String UNCONFIRMED = "durable writes told \"not on all replicas yet\"";
 
     private VerdictTable() {}
@@ -32,17 +34,9 @@ public final class VerdictTable {
     public static List<Row> rows(DrillResult result) {
         List<Row> rows = new ArrayList<>();
         List<ClientResult> clients = result.clients();
-        rows.add(new Row(
-                "verdict",
-                cells(clients, client -> client.verdict().kind().name()),
-                clients.stream()
-                        .map(client -> client.verdict().kind() == Verdict.Kind.INVALID)
-                        .toList()));
+        rows.add(verdicts(clients, ClientResult::verdict));
         for (Anomaly anomaly : Anomaly.values()) {
-            rows.add(new Row(
-                    anomaly.title(),
-                    cells(clients, client -> number(count(client, anomaly))),
-                    clients.stream().map(client -> count(client, anomaly) > 0).toList()));
+            rows.add(counts(anomaly.title(), clients, client -> count(client, anomaly)));
         }
         rows.add(plain("acknowledged INCR and RPUSH lost", clients, VerdictTable::lost));
         rows.add(plain("  reported as lost but present", clients, figures -> number(figures.toldThere())));
@@ -112,14 +106,25 @@ public final class VerdictTable {
     }
 
     private static Row plain(String title, List<ClientResult> clients, Function<Figures, String> cell) {
-        return new Row(
-                title,
-                cells(clients, client -> cell.apply(client.figures())),
-                clients.stream().map(client -> false).toList());
+        return row(title, clients, client -> cell.apply(client.figures()), client -> false);
     }
 
-    private static List<String> cells(List<ClientResult> clients, Function<ClientResult, String> cell) {
-        return clients.stream().map(cell).toList();
+    static <T> Row verdicts(List<T> columns, Function<T, Verdict> verdict) {
+        List<Verdict.Kind> kinds =
+                columns.stream().map(verdict).map(Verdict::kind).toList();
+        return row("verdict", kinds, Verdict.Kind::name, kind -> kind == Verdict.Kind.INVALID);
+    }
+
+    /** A row of numbers, of which any above zero makes the verdict INVALID. */
+    static <T> Row counts(String title, List<T> columns, ToLongFunction<T> count) {
+        return row(title, columns, one -> number(count.applyAsLong(one)), one -> count.applyAsLong(one) > 0);
+    }
+
+    static <T> Row row(String title, List<T> columns, Function<T, String> cell, Predicate<T> bad) {
+        return new Row(
+                title,
+                columns.stream().map(cell).toList(),
+                columns.stream().map(bad::test).toList());
     }
 
     static int count(ClientResult client, Anomaly anomaly) {
@@ -159,7 +164,7 @@ public final class VerdictTable {
                 : String.format(Locale.ROOT, "%.1f s", nanos / 1e9);
     }
 
-    /** Failures by what was told, the most frequent first, such as {@code timed out 3, not connected 2}. */
+    /** Failures by their reason, the most frequent first, such as {@code timed out 3, not connected 2}. */
     static String failures(Figures figures) {
         Map<String, Long> failures = new HashMap<>(figures.failures());
         failures.computeIfPresent(

@@ -7,9 +7,9 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** One thread of a workload: makes the calls at its pace and keeps what came of them. */
+/** One thread of a workload: makes the calls at its pace and records their outcomes. */
 final class Worker implements Runnable {
-    /** What all workers of a client have counted so far, for showing it while it happens. */
+    /** What all workers of a client have counted so far, for the progress display. */
     record Tally(LongAdder ok, LongAdder failed, LongAdder unconfirmed) {
         Tally() {
             this(new LongAdder(), new LongAdder(), new LongAdder());
@@ -22,7 +22,7 @@ final class Worker implements Runnable {
     private final Tally tally;
     private final LongSupplier clock;
     private final long periodNanos;
-    private final List<Call> calls = new ArrayList<>();
+    private final List<RecordedCall> calls = new ArrayList<>();
     private volatile boolean stopped;
 
     @Nullable
@@ -77,7 +77,7 @@ final class Worker implements Runnable {
         } catch (RuntimeException e) {
             outcome = made ? subject.outcome(e) : notHandedOver(e);
         }
-        calls.add(new Call(actor, next.op(), next.key().id(), value, invoked, clock.getAsLong(), outcome));
+        calls.add(new RecordedCall(actor, next.op(), next.key().id(), value, invoked, clock.getAsLong(), outcome));
         (outcome.ok() ? tally.ok() : tally.failed()).increment();
         if (outcome.kind() == Outcome.Kind.UNCONFIRMED) {
             tally.unconfirmed().increment();
@@ -114,7 +114,7 @@ final class Worker implements Runnable {
         };
     }
 
-    /** The call under way is the last one. */
+    /** Stops the thread after its current call. */
     void stop() {
         stopped = true;
     }
@@ -125,8 +125,8 @@ final class Worker implements Runnable {
         return death;
     }
 
-    /** To be read after the thread has ended. */
-    List<Call> calls() {
+    /** Read this only after the thread has ended. */
+    List<RecordedCall> calls() {
         return calls;
     }
 }

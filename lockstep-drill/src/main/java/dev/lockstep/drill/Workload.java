@@ -2,7 +2,7 @@ package dev.lockstep.drill;
 
 import java.util.SplittableRandom;
 
-/** Decides call by call what one actor does next, from a seed and nothing else. Not thread-safe. */
+/** Chooses each call of one actor, from a seed alone. Not thread-safe. */
 final class Workload {
     private final Actor actor;
     private final Crew crew;
@@ -56,7 +56,7 @@ final class Workload {
         return new Next(how, key, 0, random.nextInt(200) == 0);
     }
 
-    /** Mostly what was written last, which a replica is least likely to have; else what a peer or somebody else writes. */
+    /** Mostly the register written last, which a replica is least likely to have. Otherwise a peer's register, or any register. */
     private Key register() {
         int dice = random.nextInt(100);
         if (dice < 55) {

@@ -9,8 +9,8 @@ final class AlteredSubject implements Subject {
     private final String name;
     private final UnaryOperator<Session> alteration;
 
-    AlteredSubject(Stage stage, String name, UnaryOperator<Session> alteration) {
-        this.lettuce = new LettuceSubject(stage);
+    AlteredSubject(Context context, String name, UnaryOperator<Session> alteration) {
+        this.lettuce = new LettuceSubject(context);
         this.name = name;
         this.alteration = alteration;
     }
@@ -36,7 +36,7 @@ final class AlteredSubject implements Subject {
     }
 
     @Override
-    public List<Told> told() {
+    public List<ReportedRollback> told() {
         return lettuce.told();
     }
 

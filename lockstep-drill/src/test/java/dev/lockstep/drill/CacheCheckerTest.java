@@ -129,7 +129,7 @@ class CacheCheckerTest {
     void whatWasRolledBackIsFoundByItsWriter() {
         CacheStory story = new CacheStory().commit(2, 10, 20, 20);
 
-        for (Version never : List.of(new Version(2, 99), new Version(3, 3), Version.NONE)) {
+        for (RowVersion never : List.of(new RowVersion(2, 99), new RowVersion(3, 3), RowVersion.NONE)) {
             CacheStory seen = new CacheStory().commit(2, 10, 20, 20).read(never, 30, 31);
             assertThat(found(seen, SINCE_COMMIT, Disagreement.NEVER_COMMITTED))
                     .as("%s", never)

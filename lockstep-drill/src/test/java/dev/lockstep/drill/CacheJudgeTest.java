@@ -46,7 +46,7 @@ class CacheJudgeTest {
         return CacheJudge.judge(
                 subject,
                 story.history(),
-                new CacheJudge.Surroundings(
+                new CacheJudge.Conditions(
                         List.of(KILL),
                         KILL.settledNanos(),
                         10 * SECOND,

@@ -20,15 +20,15 @@ final class CacheStory {
     final List<Part> parts = new ArrayList<>();
     final List<Sample> samples = new ArrayList<>();
 
-    static Version version(long number) {
-        return number == 1 ? Version.FIRST : new Version(number, number);
+    static RowVersion version(long number) {
+        return number == 1 ? RowVersion.FIRST : new RowVersion(number, number);
     }
 
     private static long nanos(long millis) {
         return millis == CacheHistory.NEVER ? millis : millis * 1_000_000;
     }
 
-    CacheStory read(Version seen, long from, long to) {
+    CacheStory read(RowVersion seen, long from, long to) {
         reads.add(new Read(0, seen, nanos(from), nanos(to), false));
         return this;
     }
@@ -55,7 +55,7 @@ final class CacheStory {
     /** So many rows that are as they were. */
     CacheStory quietRows() {
         for (int row = 1; row < Items.COUNT; row++) {
-            rest.put(row, new AtRest(Version.FIRST, Version.FIRST));
+            rest.put(row, new AtRest(RowVersion.FIRST, RowVersion.FIRST));
         }
         return this;
     }

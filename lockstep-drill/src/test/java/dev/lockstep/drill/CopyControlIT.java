@@ -100,7 +100,7 @@ class CopyControlIT {
         private Emptying() {}
 
         public static void main(String... none) throws IOException, InterruptedException {
-            Copying.copy(settings -> settings.existing(Existing.REPLACE).acceptLoss(true));
+            CopierMain.copy(settings -> settings.existing(Existing.REPLACE).acceptLoss(true));
         }
     }
 
@@ -129,7 +129,7 @@ class CopyControlIT {
 
     @Test
     void aCopyThatIsHarmedIsFoundByEveryJudge() throws InterruptedException {
-        CopyResult result = new CopyDrill(brief(CopyFault.CUT_COPIER), Copying.class, CopyControlIT::harm).run();
+        CopyResult result = new CopyDrill(brief(CopyFault.CUT_COPIER), CopierMain.class, CopyControlIT::harm).run();
 
         assertThat(result.struck()).hasSize(1);
         assertThat(result.verdict().kind()).as(result.text()).isEqualTo(Verdict.Kind.INVALID);

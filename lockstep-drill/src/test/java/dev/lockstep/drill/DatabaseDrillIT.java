@@ -42,9 +42,9 @@ class DatabaseDrillIT {
 
     /** Tells the cache of a transaction that has been committed already. */
     private static final class Late extends LockstepCaching {
-        private final Place place;
+        private final ProcessSetup place;
 
-        Late(Place place) throws SQLException {
+        Late(ProcessSetup place) throws SQLException {
             super(place, Agreement.NEVER_OLDER);
             this.place = place;
         }

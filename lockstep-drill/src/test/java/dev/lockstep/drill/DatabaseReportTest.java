@@ -16,7 +16,7 @@ class DatabaseReportTest {
         return CacheJudge.judge(
                 subject,
                 story.history(),
-                new CacheJudge.Surroundings(faults, 5 * SECOND, 10 * SECOND, List.of(FAILOVER), null, List.of()));
+                new CacheJudge.Conditions(faults, 5 * SECOND, 10 * SECOND, List.of(FAILOVER), null, List.of()));
     }
 
     /** The first caches are good, and the last one has an old value for ever. */

@@ -87,7 +87,7 @@ class DrillPictureTest {
                 .mapToObj(i -> new FaultWindow(
                         FaultKind.values()[i % FaultKind.values().length], "node-1", 0, i * 1_100_000_000L, 0, 0))
                 .toList();
-        TimeAxis axis = new TimeAxis(new Svg(), result.lengthNanos(), 0, 200, 780);
+        TimeAxis axis = new TimeAxis(new Markup(), result.lengthNanos(), 0, 200, 780);
         List<FaultLabels.Label> labels = new FaultLabels(faults, axis, 780).all();
 
         assertThat(labels).hasSizeGreaterThan(8);

@@ -35,7 +35,7 @@ class JudgeTest {
     }
 
     private static Verdict verdict(Script script, long readsByReplica, @Nullable String problem) {
-        Judge.Surroundings around = new Judge.Surroundings(List.of(FAULT), Script.millis(1_000), true, problem);
+        Judge.Conditions around = new Judge.Conditions(List.of(FAULT), Script.millis(1_000), true, problem);
         return Judge.judge("client", List.of(), script.history(), around, readsByReplica)
                 .verdict();
     }

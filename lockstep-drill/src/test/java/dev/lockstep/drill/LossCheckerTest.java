@@ -5,7 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.util.List;
 import org.junit.jupiter.api.Test;
 
-/** What must be there at the end, or have been told to be lost. */
+/** Which writes must survive, and which losses the client must report. */
 class LossCheckerTest {
 
     private static Script script() {

@@ -65,7 +65,7 @@ final class MadeUpDrill {
     private static ClientResult client(String name, List<FaultWindow> faults, double outage, double stale) {
         SplittableRandom random = new SplittableRandom(7);
         List<Key> keys = new ArrayList<>();
-        List<Call> calls = new ArrayList<>();
+        List<RecordedCall> calls = new ArrayList<>();
         Map<Integer, long[]> finals = new HashMap<>();
         for (int thread = 0; thread < 16; thread++) {
             keys.add(new Key(2 * thread, "r" + thread, Key.Type.REGISTER, thread, 0));
@@ -83,7 +83,7 @@ final class MadeUpDrill {
                 if (out && primary) {
                     long ends = KILL + (long) (outage * SECOND);
                     if (outage > 5) {
-                        calls.add(new Call(actor, op, 2 * thread, 0, at, at + 5 * SECOND, Script.TIMED_OUT));
+                        calls.add(new RecordedCall(actor, op, 2 * thread, 0, at, at + 5 * SECOND, Script.TIMED_OUT));
                         at = Math.max(ends, at + 5 * SECOND);
                         continue;
                     }
@@ -96,28 +96,29 @@ final class MadeUpDrill {
                     case READ_REPLICA -> random.nextDouble() < stale ? Math.max(0, written - 1) : written;
                     default -> written;
                 };
-                calls.add(new Call(actor, op, key, value, at, at + 150_000 + random.nextInt(400_000), Outcome.OK));
+                calls.add(new RecordedCall(
+                        actor, op, key, value, at, at + 150_000 + random.nextInt(400_000), Outcome.OK));
             }
             finals.put(2 * thread, new long[] {written});
             finals.put(2 * thread + 1, new long[] {counted});
         }
         keys.add(new Key(32, "d", Key.Type.LIST, 0, 0));
-        calls.add(new Call(new Actor(0, 0, 0), Op.APPEND_DURABLE, 32, 1, SECOND, SECOND + 400_000, Outcome.OK));
+        calls.add(new RecordedCall(new Actor(0, 0, 0), Op.APPEND_DURABLE, 32, 1, SECOND, SECOND + 400_000, Outcome.OK));
         finals.put(32, new long[] {1});
         boolean asks = outage < 5;
         if (asks) {
             for (long at = 4 * SECOND; at < 8 * SECOND; at += SECOND / 4) {
-                calls.add(new Call(
+                calls.add(new RecordedCall(
                         new Actor(0, 0, 0), Op.APPEND_DURABLE, 32, at, at, at + 300_000_000, Script.UNCONFIRMED));
             }
         }
-        Tellings tellings = new Tellings(List.of(), Map.of(), List.of(), asks);
-        History history = new History(keys, calls, tellings, List.of(), finals, Placement.single());
+        ClientReports reports = new ClientReports(List.of(), Map.of(), List.of(), asks);
+        History history = new History(keys, calls, reports, List.of(), finals, Placement.single());
         return Judge.judge(
                 name,
                 List.of("timeout 5s", "socketTimeout 500ms"),
                 history,
-                new Judge.Surroundings(faults, LENGTH, true, null),
+                new Judge.Conditions(faults, LENGTH, true, null),
                 12_345);
     }
 }

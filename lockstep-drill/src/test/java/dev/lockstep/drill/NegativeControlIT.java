@@ -46,7 +46,7 @@ class NegativeControlIT {
     private static final Actor ACTOR = new Actor(0, 0, 0);
 
     private final long origin = System.nanoTime();
-    private final List<Call> calls = new ArrayList<>();
+    private final List<RecordedCall> calls = new ArrayList<>();
 
     private long now() {
         return System.nanoTime() - origin;
@@ -203,10 +203,10 @@ class NegativeControlIT {
     @EnumSource
     void findsAClientThatForgetsItsTokenAtAFailover(DrillSettings.Topology topology) {
         try (LocalDeployment redis = servers(topology)) {
-            Witnesses witnesses = new Witnesses(Schedule.shards(topology));
-            Placement placement = SlotOwners.number(redis, witnesses);
-            Watch watch = new Watch(redis, witnesses, this::now);
-            ToldSessions told = new ToldSessions();
+            ObservedShards observed = new ObservedShards(Schedule.shards(topology));
+            Placement placement = SlotOwners.number(redis, observed);
+            ServerPoller watch = new ServerPoller(redis, observed, this::now);
+            RollbackLog told = new RollbackLog();
             AtomicReference<@Nullable Failover> failover = new AtomicReference<>();
             LockstepListener listener = new LockstepListener() {
                 @Override
@@ -216,7 +216,7 @@ class NegativeControlIT {
 
                 @Override
                 public void onRollback(Rollback rollback) {
-                    told.told(rollback.session(), witnesses.shardNamed(rollback.shard()), now());
+                    told.told(rollback.session(), observed.shardNamed(rollback.shard()), now());
                 }
             };
             try (watch;
@@ -241,9 +241,9 @@ class NegativeControlIT {
                 await().atMost(30, SECONDS).until(() -> failover.get() != null);
                 read(forgetful.primary());
 
-                await().atMost(10, SECONDS).until(() -> witnesses.changes().size() == 1);
+                await().atMost(10, SECONDS).until(() -> observed.changes().size() == 1);
                 LocalServer next = redis.primary(REGISTER.slot());
-                History history = history(told.all(), witnesses.changes(), next, placement);
+                History history = history(told.all(), observed.changes(), next, placement);
                 assertThat(found(new SessionChecker(), history)).containsExactly(Anomaly.ROLLBACK_NOT_REPORTED);
             }
         }
@@ -258,17 +258,18 @@ class NegativeControlIT {
     private void read(View<String, String> view) {
         long invoked = now();
         long value = Keyspace.sequence(REGISTER, view.sync().get(REGISTER.name()));
-        calls.add(new Call(ACTOR, Op.READ_PRIMARY, REGISTER.id(), value, invoked, now(), Outcome.OK));
+        calls.add(new RecordedCall(ACTOR, Op.READ_PRIMARY, REGISTER.id(), value, invoked, now(), Outcome.OK));
     }
 
     private void made(Op op, Key key, long value, Runnable call) {
         long invoked = now();
         Throwable failure = catchThrowable(call::run);
         Outcome outcome = failure == null ? Outcome.OK : LettuceSubject.lettuceOutcome((RuntimeException) failure);
-        calls.add(new Call(ACTOR, op, key.id(), value, invoked, now(), outcome));
+        calls.add(new RecordedCall(ACTOR, op, key.id(), value, invoked, now(), outcome));
     }
 
-    private History history(List<Told> told, List<PrimaryChange> changes, LocalServer primary, Placement placement) {
+    private History history(
+            List<ReportedRollback> told, List<PrimaryChange> changes, LocalServer primary, Placement placement) {
         Map<Integer, long[]> finals = new HashMap<>();
         if (primary.command("LRANGE", LIST.name(), "0", "-1") instanceof List<?> elements) {
             finals.put(
@@ -280,7 +281,7 @@ class NegativeControlIT {
         Object held = primary.command("GET", REGISTER.name());
         finals.put(REGISTER.id(), new long[] {Keyspace.sequence(REGISTER, held == null ? null : held.toString())});
         return new History(
-                KEYS.keys(), calls, new Tellings(told, Map.of(), List.of(), false), changes, finals, placement);
+                KEYS.keys(), calls, new ClientReports(told, Map.of(), List.of(), false), changes, finals, placement);
     }
 
     private static List<Anomaly> found(Checker checker, History history) {
@@ -331,7 +332,7 @@ class NegativeControlIT {
     private long get(RedisCommands<String, String> redis) {
         long invoked = now();
         long value = Keyspace.sequence(REGISTER, redis.get(REGISTER.name()));
-        calls.add(new Call(ACTOR, Op.READ_PRIMARY, REGISTER.id(), value, invoked, now(), Outcome.OK));
+        calls.add(new RecordedCall(ACTOR, Op.READ_PRIMARY, REGISTER.id(), value, invoked, now(), Outcome.OK));
         return value;
     }
 }

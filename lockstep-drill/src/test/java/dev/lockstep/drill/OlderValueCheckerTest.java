@@ -88,7 +88,7 @@ class OlderValueCheckerTest {
                 .containsExactly(Anomaly.OLDER_VALUE_RETURNED);
     }
 
-    /** The old primary goes on answering; at little load much time goes by between two elements that could tell. */
+    /** The old primary keeps answering. Under little load, much time passes between two elements that could show a loss. */
     private static Script answeredByTheOldPrimary(long write) {
         return new Script()
                 .append(1, 10)

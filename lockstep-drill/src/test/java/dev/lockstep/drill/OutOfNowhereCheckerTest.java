@@ -27,7 +27,7 @@ class OutOfNowhereCheckerTest {
     void catchesAnAnswerThatBelongsToAnotherKey() {
         assertThat(new Script()
                         .write(1, 10)
-                        .read(OTHER, Op.READ_REPLICA, Call.FOREIGN, 20)
+                        .read(OTHER, Op.READ_REPLICA, RecordedCall.FOREIGN, 20)
                         .judgedBy(checker))
                 .containsExactly(Anomaly.VALUE_OUT_OF_NOWHERE);
     }

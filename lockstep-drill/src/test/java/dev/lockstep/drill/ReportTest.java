@@ -47,7 +47,7 @@ class ReportTest {
 
     @Test
     void escapesWhatIsNotMarkup() {
-        assertThat(Svg.escaped("<a href=\"x\">&")).isEqualTo("&lt;a href=&quot;x&quot;&gt;&amp;");
+        assertThat(Markup.escaped("<a href=\"x\">&")).isEqualTo("&lt;a href=&quot;x&quot;&gt;&amp;");
     }
 
     @Test

@@ -31,9 +31,9 @@ final class Script {
             new Key(4, "d", Key.Type.LIST, 0, 0),
             new Key(5, "o", Key.Type.LIST, 0, 0));
 
-    private final List<Call> calls = new ArrayList<>();
-    private final List<Told> told = new ArrayList<>();
-    private final List<Tellings.Emptied> emptied = new ArrayList<>();
+    private final List<RecordedCall> calls = new ArrayList<>();
+    private final List<ReportedRollback> told = new ArrayList<>();
+    private final List<ClientReports.Emptied> emptied = new ArrayList<>();
     private final Map<String, Long> lost = new HashMap<>();
     private Placement placement = Placement.single();
     private final List<PrimaryChange> changes = new ArrayList<>();
@@ -44,7 +44,7 @@ final class Script {
     }
 
     Script call(Actor actor, Op op, int key, long value, long from, Outcome outcome) {
-        calls.add(new Call(actor, op, key, value, millis(from), millis(from + 1), outcome));
+        calls.add(new RecordedCall(actor, op, key, value, millis(from), millis(from + 1), outcome));
         return this;
     }
 
@@ -68,15 +68,15 @@ final class Script {
         return call(WRITER, Op.APPEND_DURABLE, DURABLE_LIST, element, from, Outcome.OK);
     }
 
-    /** The client tells that so many writes to the key are lost. */
+    /** The client reports that so many writes to the key are lost. */
     Script toldLost(int key, long writes) {
         lost.put(KEYS.get(key).name(), writes);
         return this;
     }
 
-    /** The client tells that the shard may have lost even what all its replicas had held. */
+    /** The client reports that the shard may have lost even what all its replicas had held. */
     Script toldEmptied(long at) {
-        emptied.add(new Tellings.Emptied(millis(at), 0));
+        emptied.add(new ClientReports.Emptied(millis(at), 0));
         return this;
     }
 
@@ -85,7 +85,7 @@ final class Script {
     }
 
     Script told(int session, int shard, long at) {
-        told.add(new Told(millis(at), session, shard));
+        told.add(new ReportedRollback(millis(at), session, shard));
         return this;
     }
 
@@ -118,7 +118,7 @@ final class Script {
     }
 
     History history() {
-        return new History(KEYS, calls, new Tellings(told, lost, emptied, true), changes, finals, placement);
+        return new History(KEYS, calls, new ClientReports(told, lost, emptied, true), changes, finals, placement);
     }
 
     /** The anomalies that a checker finds, one per violation. */

@@ -29,7 +29,7 @@ class SlotMoveControlIT {
     private static final Actor ACTOR = new Actor(0, 0, 0);
 
     private final long origin = System.nanoTime();
-    private final List<Call> calls = new ArrayList<>();
+    private final List<RecordedCall> calls = new ArrayList<>();
 
     private long now() {
         return System.nanoTime() - origin;
@@ -38,8 +38,8 @@ class SlotMoveControlIT {
     @Test
     void findsAClientThatKeepsTheOldShardsTokenWhenASlotHasMoved() {
         try (LocalDeployment redis = DrillIT.started(LocalRedis.cluster().password("drill"))) {
-            Witnesses witnesses = new Witnesses(3);
-            Placement placement = SlotOwners.number(redis, witnesses);
+            ObservedShards observed = new ObservedShards(3);
+            Placement placement = SlotOwners.number(redis, observed);
             LocalServer from = redis.primary(REGISTER.slot());
             LocalServer to = redis.primaries().stream()
                     .filter(node -> !node.equals(from))
@@ -56,8 +56,8 @@ class SlotMoveControlIT {
                 leave(replica);
                 Placement.Move move = new Placement.Move(
                         Set.of(REGISTER.slot()),
-                        witnesses.shardAt(from.port()),
-                        witnesses.shardAt(to.port()),
+                        observed.shardAt(from.port()),
+                        observed.shardAt(to.port()),
                         now(),
                         Long.MAX_VALUE);
                 placement.begins(move);
@@ -71,7 +71,7 @@ class SlotMoveControlIT {
                 client.shutdown(Duration.ZERO, Duration.ofSeconds(2));
             }
 
-            History history = new History(KEYS.keys(), calls, Tellings.NONE, List.of(), Map.of(), placement);
+            History history = new History(KEYS.keys(), calls, ClientReports.NONE, List.of(), Map.of(), placement);
             assertThat(new SessionChecker()
                             .check(history).stream()
                                     .flatMap(finding -> finding.violations().stream())
@@ -120,7 +120,7 @@ class SlotMoveControlIT {
     private void write(RedisCommands<String, String> redis) {
         long invoked = now();
         redis.set(REGISTER.name(), Keyspace.value(REGISTER, 1));
-        calls.add(new Call(ACTOR, Op.WRITE, REGISTER.id(), 1, invoked, now(), Outcome.OK));
+        calls.add(new RecordedCall(ACTOR, Op.WRITE, REGISTER.id(), 1, invoked, now(), Outcome.OK));
     }
 
     /** Whether the replica serves the slot by now. */
@@ -128,7 +128,8 @@ class SlotMoveControlIT {
         long invoked = now();
         try {
             long value = Keyspace.sequence(REGISTER, redis.get(REGISTER.name()));
-            return calls.add(new Call(ACTOR, Op.READ_REPLICA, REGISTER.id(), value, invoked, now(), Outcome.OK));
+            return calls.add(
+                    new RecordedCall(ACTOR, Op.READ_REPLICA, REGISTER.id(), value, invoked, now(), Outcome.OK));
         } catch (RedisCommandExecutionException e) {
             return false; // MOVED: it has not heard yet
         }

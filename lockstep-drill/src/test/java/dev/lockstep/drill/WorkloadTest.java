@@ -91,8 +91,8 @@ class WorkloadTest {
         assertThat(Keyspace.sequence(key, Keyspace.value(key, 17))).isEqualTo(17);
         assertThat(Keyspace.sequence(key, null)).isZero();
         assertThat(Keyspace.sequence(key, Keyspace.value(keyspace.register(2, 2), 17)))
-                .isEqualTo(Call.FOREIGN);
-        assertThat(Keyspace.sequence(key, "x")).isEqualTo(Call.FOREIGN);
-        assertThat(Keyspace.sequence(key, Keyspace.value(key, 17) + "x")).isEqualTo(Call.FOREIGN);
+                .isEqualTo(RecordedCall.FOREIGN);
+        assertThat(Keyspace.sequence(key, "x")).isEqualTo(RecordedCall.FOREIGN);
+        assertThat(Keyspace.sequence(key, Keyspace.value(key, 17) + "x")).isEqualTo(RecordedCall.FOREIGN);
     }
 }

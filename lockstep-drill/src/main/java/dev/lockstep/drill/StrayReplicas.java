@@ -7,28 +7,28 @@ import java.util.Set;
 import java.util.function.Consumer;
 
 /**
- * Who runs the cluster: sends a replica that follows another shard's primary back to its own shard, which would have no
- * copy left otherwise. Redis does so itself only where replicas may migrate at will.
+ * Sends a replica that follows another shard's primary back to its own shard, as a cluster's operator would. That shard would
+ * otherwise have no replica. Redis does this itself only where replicas may migrate freely.
  */
-final class Shepherd {
+final class StrayReplicas {
     private final LocalDeployment deployment;
-    private final Witnesses witnesses;
+    private final ObservedShards observed;
     private final Consumer<String> progress;
     private final Set<String> sent = new HashSet<>();
 
-    Shepherd(LocalDeployment deployment, Witnesses witnesses, Consumer<String> progress) {
+    StrayReplicas(LocalDeployment deployment, ObservedShards observed, Consumer<String> progress) {
         this.deployment = deployment;
-        this.witnesses = witnesses;
+        this.observed = observed;
         this.progress = progress;
     }
 
-    /** To be called every now and then. */
+    /** Call this regularly. */
     void tick() {
-        Set<String> strays = Set.copyOf(witnesses.strays());
+        Set<String> strays = Set.copyOf(observed.strays());
         sent.retainAll(strays);
         for (String stray : strays) {
             if (!sent.contains(stray)) {
-                witnesses.primaryId(witnesses.shardOf(stray)).ifPresent(primary -> send(stray, primary));
+                observed.primaryId(observed.shardOf(stray)).ifPresent(primary -> send(stray, primary));
             }
         }
     }
@@ -37,9 +37,9 @@ final class Shepherd {
         try {
             deployment.server(stray).command("CLUSTER", "REPLICATE", primary);
             sent.add(stray);
-            progress.accept(witnesses.label(stray) + " followed another shard: told to follow its own again");
+            progress.accept(observed.label(stray) + " followed another shard: told to follow its own again");
         } catch (LocalRedisException e) {
-            // Down, or it does not know that primary as one yet: with the next tick.
+            // The node is down, or does not know that primary yet. The next tick tries again.
         }
     }
 }

@@ -4,24 +4,17 @@ import io.lettuce.core.RedisException;
 import io.lettuce.core.resource.ClientResources;
 import java.util.List;
 import java.util.concurrent.CancellationException;
-import java.util.concurrent.TimeUnit;
 import java.util.function.LongSupplier;
 
-/** Somebody else, who deletes keys of the caches at random: the memory is full, or an operator tidies up. */
-final class Meddler implements AutoCloseable {
-    private final ClientResources resources = ClientResources.create();
-    private final LettuceLines lines;
+/** Deletes random keys of the caches, as an eviction or an operator would. */
+final class KeyDeleter implements AutoCloseable {
+    private final LettuceConnections connections;
     private final Thread thread;
     private volatile boolean stopped;
 
-    /** @param prefixes with which the keys of each cache begin */
-    Meddler(String redis, List<String> prefixes, DatabaseWorkload workload, LongSupplier clock) {
-        try {
-            lines = LettuceLines.open(redis, UsualCaching.TIMEOUT, resources);
-        } catch (RuntimeException e) {
-            shutdown();
-            throw e;
-        }
+    /** @param prefixes the key prefix of each cache */
+    KeyDeleter(String redis, List<String> prefixes, DatabaseWorkload workload, LongSupplier clock) {
+        connections = LettuceConnections.open(redis, UsualCaching.TIMEOUT, ClientResources.create());
         thread = new Thread(
                 () -> {
                     int perSecond = DatabaseWorkload.DELETIONS_PER_SECOND * prefixes.size();
@@ -37,9 +30,9 @@ final class Meddler implements AutoCloseable {
 
     private void delete(String key) {
         try {
-            lines.primary().del(key);
+            connections.primary().del(key);
         } catch (RedisException | CancellationException e) {
-            // Another one then.
+            // A missed deletion does not matter.
         }
     }
 
@@ -56,11 +49,6 @@ final class Meddler implements AutoCloseable {
     @Override
     public void close() {
         stopped = true;
-        lines.end().run();
-        shutdown();
-    }
-
-    private void shutdown() {
-        resources.shutdown(200, 2_000, TimeUnit.MILLISECONDS).awaitUninterruptibly(5, TimeUnit.SECONDS);
+        connections.end().run();
     }
 }

@@ -9,15 +9,15 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** The results of a campaign in a file: a line for each drill, appended when it has ended. Not thread-safe. */
-final class Results {
+final class CampaignResults {
     private static final String HEAD = "seed\tverdict\tresult\tcontrols\tfaults\tagain\n";
     private static final int COLUMNS = 6;
 
     private final Path file;
     private final Map<Long, Campaign.Entry> known = new HashMap<>();
 
-    /** Reads the file if there is one. What is not a whole line was being written when its writer died: that drill is run again. */
-    Results(Path file) throws IOException {
+    /** Reads the file if it exists. An incomplete last line means that its writer died, so that drill runs again. */
+    CampaignResults(Path file) throws IOException {
         this.file = file;
         StringBuilder whole = new StringBuilder(HEAD);
         if (Files.exists(file)) {

@@ -8,14 +8,14 @@ import java.util.Properties;
 import java.util.concurrent.TimeUnit;
 import javax.sql.DataSource;
 
-/** The connections of one process of an application. */
-final class Pool {
+/** The data sources of one application process. */
+final class DataSources {
     private static final int TRIES = 200;
     private static final long PAUSE_MILLIS = 100;
 
-    private Pool() {}
+    private DataSources() {}
 
-    /** A new connection each time. */
+    /** Opens a new connection each time. */
     static DataSource none(String url) {
         return new DriverDataSource(url, null, new Properties(), null, null);
     }
@@ -33,7 +33,7 @@ final class Pool {
         return pool;
     }
 
-    /** At a steady pace. HikariCP would double its pauses up to 5 s, and luck would decide which pool is back first. */
+    /** Retries at a steady pace. HikariCP would double its pauses up to 5 s, and luck would decide which pool is back first. */
     private static Connection connect(DataSource source) throws SQLException, InterruptedException {
         for (int i = 1; i < TRIES; i++) {
             try {

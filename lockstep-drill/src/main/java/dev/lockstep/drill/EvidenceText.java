@@ -2,13 +2,13 @@ package dev.lockstep.drill;
 
 import java.util.Locale;
 
-/** How violations are put into words. */
-final class Evidence {
+/** Puts violations into words. */
+final class EvidenceText {
 
-    private Evidence() {}
+    private EvidenceText() {}
 
-    /** Who read what, how and when. */
-    static String of(Call read, Key key) {
+    /** Describes a read: its thread or session, value, route and time. */
+    static String of(RecordedCall read, Key key) {
         String how = switch (read.op()) {
             case READ_PRIMARY -> " from the primary";
             case READ_REPLICA -> " by replica()";

@@ -19,22 +19,22 @@ import java.util.concurrent.atomic.LongAdder;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** One cache of a drill with its rows, its processes and their threads, from their connections to their history. */
-final class CacheCrowd implements AutoCloseable {
+/** Runs one cache of a drill: connects its processes, runs their readers and writers, and collects their history. */
+final class CacheRun implements AutoCloseable {
 
-    /** Somebody who makes one call after the other. */
+    /** A reader or writer, which makes one call after another. */
     interface Member {
         void act() throws InterruptedException;
 
-        /** To be read after its thread has ended. */
+        /** Read this only after the member's thread has ended. */
         List<Failure> failures();
     }
 
     /**
-     * What all of them have counted.
+     * The counters that all members share.
      *
      * @param reads rows that were read
-     * @param transactions how many were begun; their numbers
+     * @param transactions how many were begun, which also numbers them
      */
     record Tally(LongAdder calls, LongAdder reads, LongAdder failed, AtomicLong transactions) {
         Tally() {
@@ -46,7 +46,7 @@ final class CacheCrowd implements AutoCloseable {
     private static final Duration LONGEST_CALL = Duration.ofSeconds(15);
     private static final Duration LONGEST_END = Duration.ofSeconds(60);
 
-    /** Beside processes that have many, one with fewer hits than this proves nothing. */
+    /** A process with fewer hits proves nothing, even if other processes have many. */
     private static final int FEWEST_HITS = 200;
 
     private final CachedSubject subject;
@@ -67,24 +67,24 @@ final class CacheCrowd implements AutoCloseable {
     private long failedBefore;
 
     /** @param number of the cache, from 0 */
-    CacheCrowd(CachedSubject subject, int number, DrillDatabase database, LongSupplier clock) {
+    CacheRun(CachedSubject subject, int number, DrillDatabase database, LongSupplier clock) {
         this.subject = subject;
         this.items = database.items(number);
         this.database = database;
         this.clock = clock;
     }
 
-    /** Connects its processes, and uses each a little: a JVM is seldom new, and a cache seldom empty. */
+    /** Connects the processes and warms each one up, because in production a JVM is seldom new and a cache seldom empty. */
     void connect(String redis, long seed) throws Exception {
         ItemLoader loader = new ItemLoader(items, new DatabaseWorkload(seed, 0));
         for (int process = 0; process < DatabaseWorkload.PROCESSES; process++) {
-            HikariDataSource pool = Pool.limited(database.url());
+            HikariDataSource pool = DataSources.limited(database.url());
             pools.add(pool);
-            // The older release is there first, as in a deployment.
+            // The older release starts first, as in a rolling upgrade.
             OlderRelease older = process == 0 ? database.older() : null;
             Caching caching = subject.connector()
-                    .connect(
-                            new Caching.Place(redis, subject.prefix(), pool, Pool.none(database.url()), loader, older));
+                    .connect(new Caching.ProcessSetup(
+                            redis, subject.prefix(), pool, DataSources.none(database.url()), loader, older));
             processes.add(caching);
             for (int i = 0; i < DatabaseWorkload.READERS && !subject.equals(CachedSubject.NONE); i++) {
                 CacheReader reader =
@@ -92,10 +92,10 @@ final class CacheCrowd implements AutoCloseable {
                 readers.add(reader);
                 threads.add(thread(reader, DatabaseWorkload.READS_PER_SECOND, readers.size()));
             }
-            CacheWriter.Host host = new CacheWriter.Host(caching, pool, subject.isControl());
             for (int i = 0; i < DatabaseWorkload.WRITERS; i++) {
                 DatabaseWorkload workload = new DatabaseWorkload(seed, 100 + writers.size());
-                CacheWriter writer = new CacheWriter(host, items, workload, tally, clock, () -> stopped);
+                CacheWriter writer = new CacheWriter(
+                        caching, pool, subject.isControl(), items, workload, tally, clock, () -> stopped);
                 writers.add(writer);
                 threads.add(thread(writer, DatabaseWorkload.TRANSACTIONS_PER_SECOND, writers.size()));
             }
@@ -121,7 +121,7 @@ final class CacheCrowd implements AutoCloseable {
     }
 
     private Thread thread(Member member, int perSecond, int number) {
-        double offset = number * 0.618 % 1; // unevenly, so that some transactions meet
+        double offset = number * 0.618 % 1; // uneven, so that some transactions overlap
         Semaphore hurry = new Semaphore(0);
         hurries.add(hurry);
         Thread thread = new Thread(
@@ -156,7 +156,7 @@ final class CacheCrowd implements AutoCloseable {
         threads.forEach(Thread::start);
     }
 
-    /** Lets all callers make their next calls at once: they fill their pools, and their pace does not decide when they are back. */
+    /** Makes all members call at once, so that they refill their pools and their pace does not decide when they recover. */
     void hurry() {
         hurries.forEach(hurry -> hurry.release(RecoveryChecker.TRANSACTIONS + 1));
     }
@@ -166,7 +166,7 @@ final class CacheCrowd implements AutoCloseable {
         return tally.calls().sum();
     }
 
-    /** To be called several times a second. */
+    /** Call this several times a second. */
     void sample() {
         long hits = processes.stream().mapToLong(Caching::hits).sum();
         samples.add(new Sample(clock.getAsLong(), tally.reads().sum(), hits));
@@ -182,7 +182,7 @@ final class CacheCrowd implements AutoCloseable {
         return since;
     }
 
-    /** No more calls are made after those under way. */
+    /** Lets the calls in flight finish, and starts no new ones. */
     void stop() {
         stopped = true;
     }
@@ -197,7 +197,7 @@ final class CacheCrowd implements AutoCloseable {
             thread.join(LONGEST_CALL.toMillis());
             if (thread.isAlive()) {
                 stuck = "A call had not ended " + DrillSettings.text(LONGEST_CALL) + " after the drill";
-                threads.forEach(Thread::interrupt); // so that what it has done until now can be judged
+                threads.forEach(Thread::interrupt); // so that its history up to now can be judged
                 thread.join(LONGEST_END.toMillis());
             }
             if (thread.isAlive()) {
@@ -210,14 +210,14 @@ final class CacheCrowd implements AutoCloseable {
         }
     }
 
-    /** What every row says now, by the word of whichever process has the older value. */
+    /** Reads each row from the database and the cache. If the processes disagree, the older cached value counts. */
     private Map<Integer, AtRest> rest() {
         Map<Integer, AtRest> rest = new HashMap<>();
         try (Connection connection = database.primary()) {
             items.all(connection).forEach((row, stored) -> {
-                Version cached = null;
+                RowVersion cached = null;
                 for (Caching process : processes) {
-                    Version one = read(process, row, stored);
+                    RowVersion one = read(process, row, stored);
                     cached = one == null || (cached != null && cached.number() <= one.number()) ? cached : one;
                 }
                 if (cached != null) {
@@ -225,22 +225,22 @@ final class CacheCrowd implements AutoCloseable {
                 }
             });
         } catch (SQLException e) {
-            // What is missing cannot be judged.
+            // The judge counts the missing rows as unread.
         }
         return rest;
     }
 
-    private static @Nullable Version read(Caching process, int row, Version stored) {
+    private static @Nullable RowVersion read(Caching process, int row, RowVersion stored) {
         try {
-            Map<Integer, Version> replica = ItemLoader.watch();
-            Version seen = Version.parse(process.get(row));
-            return seen.equals(replica.get(row)) ? stored : seen; // the cache had nothing, so nothing old
+            Map<Integer, RowVersion> replica = ItemLoader.watch();
+            RowVersion seen = RowVersion.parse(process.get(row));
+            return seen.equals(replica.get(row)) ? stored : seen; // a miss, so the cache held nothing old
         } catch (Exception e) {
             return null;
         }
     }
 
-    /** All that happened. To be called when everybody has been quiet for a moment. */
+    /** Collects the history. Call this when all members have been idle for a moment. */
     CacheHistory history() {
         List<CacheHistory.Read> reads = new ArrayList<>();
         List<CacheHistory.Commit> commits = new ArrayList<>();
@@ -266,7 +266,7 @@ final class CacheCrowd implements AutoCloseable {
                 .toList();
     }
 
-    /** Why its history cannot show that all was well; null if it can. */
+    /** Why the history cannot prove that the cache was correct; null if it can. */
     @Nullable
     String problem() {
         long fewest = processes.stream().mapToLong(Caching::hits).min().orElse(0);

@@ -11,28 +11,28 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.IntStream;
 
 /**
- * A {@link Witness} for each shard of a deployment, and which data node belongs to which: a node never changes its shard,
- * and a new one belongs where the node does that it follows. Thread-safe.
+ * One {@link ObservedShard} for each shard of a deployment, and the shard of each data node. A node never changes its shard, and a new node
+ * belongs to the shard of the node that it follows. Thread-safe.
  */
-final class Witnesses {
-    private final List<Witness> shards;
+final class ObservedShards {
+    private final List<ObservedShard> shards;
     private final Map<String, Integer> shardOf = new ConcurrentHashMap<>();
     private final Map<Integer, String> nodeAt = new ConcurrentHashMap<>();
     private final Map<String, String> nodeOfId = new ConcurrentHashMap<>();
 
-    Witnesses(int shards) {
-        this.shards = IntStream.range(0, shards).mapToObj(Witness::new).toList();
+    ObservedShards(int shards) {
+        this.shards = IntStream.range(0, shards).mapToObj(ObservedShard::new).toList();
     }
 
     int count() {
         return shards.size();
     }
 
-    Witness shard(int number) {
+    ObservedShard shard(int number) {
         return shards.get(number);
     }
 
-    List<Witness> all() {
+    List<ObservedShard> all() {
         return shards;
     }
 
@@ -42,14 +42,14 @@ final class Witnesses {
         nodeAt.put(port, node);
     }
 
-    /** By which id a cluster knows the node. */
+    /** Records the node's cluster id. */
     void identified(String node, String id) {
         nodeOfId.put(id, node);
     }
 
     /**
-     * The number of the shard that a client names as {@link dev.lockstep.topology.Shard#name} does: in a cluster after the
-     * beginning of the id of one of its nodes; -1 if no node is called that.
+     * The number of the shard with this {@link dev.lockstep.topology.Shard#name}. In a cluster, that name is a prefix of the id of one
+     * of the shard's nodes. Returns -1 if no node has such an id.
      */
     int shardNamed(String name) {
         return count() == 1
@@ -61,23 +61,23 @@ final class Witnesses {
                         .orElse(-1);
     }
 
-    /** The number of the node's shard; -1 while nobody knows. */
+    /** The number of the node's shard; -1 while it is unknown. */
     int shardOf(String node) {
         return shardOf.getOrDefault(node, -1);
     }
 
-    /** The number of the shard of the node at this port; -1 while nobody knows. */
+    /** The number of the shard of the node at this port; -1 while it is unknown. */
     int shardAt(int port) {
         String node = nodeAt.get(port);
         return node == null ? -1 : shardOf(node);
     }
 
-    /** The node answered; where it belongs is taken from whom it follows, if it is new. */
+    /** Records a reply. A new node is assigned to the shard of the primary that it follows. */
     void answered(String node, int port, ReplicationInfo info, long asked, long answered) {
         if (!shardOf.containsKey(node)) {
             int shard = count() == 1 ? 0 : shardFollowed(info);
             if (shard < 0) {
-                return; // a node of a cluster that joins is a primary of nothing first
+                return; // a node that joins a cluster starts as a primary without slots
             }
             belongs(node, port, shard);
         }
@@ -109,17 +109,17 @@ final class Witnesses {
     /** The present or last primary of each shard, or {@code none} where it is not up. */
     List<String> primaries() {
         return shards.stream()
-                .map(witness -> witness.isPrimaryUp() ? String.valueOf(witness.primary()) : "none")
+                .map(observedShard -> observedShard.isPrimaryUp() ? String.valueOf(observedShard.primary()) : "none")
                 .toList();
     }
 
-    /** Every one of these nodes belongs to a shard, and each shard is whole. */
+    /** Whether each of these nodes belongs to a shard, and each shard is healthy. */
     boolean isWhole(Map<String, Integer> nodePorts) {
         return nodePorts.keySet().stream().allMatch(node -> count() == 1 || shardOf(node) >= 0)
                 && IntStream.range(0, count()).allMatch(shard -> isWhole(shard, nodePorts));
     }
 
-    /** Of these nodes those of one shard are whole. */
+    /** Whether one shard is healthy, counting only the given nodes. */
     boolean isWhole(int shard, Map<String, Integer> nodePorts) {
         Map<String, Integer> own = new LinkedHashMap<>(nodePorts);
         own.keySet().removeIf(node -> count() > 1 && shardOf(node) != shard);
@@ -127,8 +127,8 @@ final class Witnesses {
     }
 
     /**
-     * The nodes that follow a node of another shard than their own, while the own one has a primary. One that comes back
-     * after its slots went to several shards follows whoever claimed the last of them.
+     * The nodes that follow a node of another shard while their own shard has a primary. A node that returns after its slots went to
+     * several shards follows the one that claimed the last of them.
      */
     List<String> strays() {
         return shardOf.entrySet().stream()
@@ -142,7 +142,7 @@ final class Witnesses {
                 .toList();
     }
 
-    /** The id by which a cluster knows the primary of this shard; empty while nobody has asked. */
+    /** The id by which a cluster knows the primary of this shard; empty until that node has been polled. */
     Optional<String> primaryId(int shard) {
         String primary = shard(shard).primary();
         return nodeOfId.entrySet().stream()
@@ -153,12 +153,12 @@ final class Witnesses {
 
     List<PrimaryChange> changes() {
         return shards.stream()
-                .flatMap(witness -> witness.changes().stream())
+                .flatMap(observedShard -> observedShard.changes().stream())
                 .sorted((a, b) -> Long.compare(a.after(), b.after()))
                 .toList();
     }
 
-    /** Every node's lane until a time, shard by shard; of several shards each name says which. */
+    /** The states of every node up to the given time, shard by shard. With several shards, each name includes its shard. */
     List<NodeLane> lanes(long until) {
         List<NodeLane> all = new ArrayList<>();
         for (int shard = 0; shard < count(); shard++) {
@@ -168,7 +168,7 @@ final class Witnesses {
         return all;
     }
 
-    /** How a node is named where it stands alone: with its shard, if there are several. */
+    /** A node's name for messages, with its shard if there are several. */
     String label(String node) {
         int shard = shardOf(node);
         return count() == 1 || shard < 0 ? node : node + " of shard " + (shard + 1);

@@ -18,20 +18,20 @@ import java.util.function.UnaryOperator;
  * A program that copies until it is killed. Its input has a line each for the source, the target, the spool's folder, and whether
  * it accepts a loss. It prints its progress, and ends when its input does.
  */
-final class Copying {
+final class CopierMain {
 
     static final int ENDED = 1;
     static final int CANNOT_BEGIN = 4;
     private static final Duration TELLS_EVERY = Duration.ofMillis(10);
 
-    private Copying() {}
+    private CopierMain() {}
 
     public static void main(String... none) throws IOException, InterruptedException {
         copy(settings -> settings);
     }
 
-    /** @param manner what is set beside source, target and spool */
-    static void copy(UnaryOperator<SyncSettings> manner) throws IOException, InterruptedException {
+    /** @param customizer adds settings other than source, target and spool */
+    static void copy(UnaryOperator<SyncSettings> customizer) throws IOException, InterruptedException {
         BufferedReader input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
         Deployment source = Deployment.parse(Objects.requireNonNull(input.readLine()));
         Deployment target = Deployment.parse(Objects.requireNonNull(input.readLine()));
@@ -41,7 +41,8 @@ final class Copying {
         parent.setDaemon(true);
         parent.start();
         boolean begun = false;
-        try (Sync sync = manner.apply(Sync.from(source).to(target).spool(spool).acceptLoss(acceptsLoss))
+        try (Sync sync = customizer
+                .apply(Sync.from(source).to(target).spool(spool).acceptLoss(acceptsLoss))
                 .start()) {
             begun = true;
             sync.await(
@@ -58,10 +59,10 @@ final class Copying {
     private static void endWith(BufferedReader input) {
         try {
             while (input.readLine() != null) {
-                // says nothing more
+                // discard further input
             }
         } catch (IOException e) {
-            // ended as well
+            // the input has ended
         }
         Runtime.getRuntime().halt(0);
     }

@@ -13,9 +13,9 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** One client of a drill with its threads and its keys, from its connection to its history. */
-final class Crowd implements AutoCloseable {
-    private static final Logger LOG = LoggerFactory.getLogger(Crowd.class);
+/** Runs one client of a drill: starts its threads on its keys, and collects their history. */
+final class ClientRun implements AutoCloseable {
+    private static final Logger LOG = LoggerFactory.getLogger(ClientRun.class);
 
     private final Subject subject;
     private final Keyspace keyspace;
@@ -26,7 +26,7 @@ final class Crowd implements AutoCloseable {
     private long failedBefore;
     private long unconfirmedBefore;
 
-    Crowd(Subject subject, DrillSettings settings, LongSupplier clock) {
+    ClientRun(Subject subject, DrillSettings settings, LongSupplier clock) {
         this.subject = subject;
         DrillSettings.Load load = settings.load();
         Crew crew = Crew.of(load.threads(), settings.seed());
@@ -47,7 +47,7 @@ final class Crowd implements AutoCloseable {
     }
 
     /**
-     * Waits for the calls under way.
+     * Waits for the calls in flight.
      *
      * @throws IllegalStateException if one of them does not end, or a thread had ended too soon
      */
@@ -88,17 +88,18 @@ final class Crowd implements AutoCloseable {
         return calls;
     }
 
-    /** @param owners who holds the key now; null if nobody does */
+    /** @param owners the server that holds a key now; null if none does */
     ClientResult result(
             List<PrimaryChange> changes,
             Placement placement,
             Function<Key, @Nullable LocalServer> owners,
-            Judge.Surroundings surroundings) {
-        List<Call> calls = new ArrayList<>();
+            Judge.Conditions conditions) {
+        List<RecordedCall> calls = new ArrayList<>();
         workers.forEach(worker -> calls.addAll(worker.calls()));
-        Tellings tellings = new Tellings(subject.told(), subject.lost(), subject.emptied(), subject.asksForReplicas());
-        History history = new History(keyspace.keys(), calls, tellings, changes, finals(owners), placement);
-        return Judge.judge(subject.name(), subject.settings(), history, surroundings, subject.readsByReplica());
+        ClientReports reports =
+                new ClientReports(subject.told(), subject.lost(), subject.emptied(), subject.asksForReplicas());
+        History history = new History(keyspace.keys(), calls, reports, changes, finals(owners), placement);
+        return Judge.judge(subject.name(), subject.settings(), history, conditions, subject.readsByReplica());
     }
 
     /** The keys that this client uses. */
@@ -106,7 +107,7 @@ final class Crowd implements AutoCloseable {
         return keyspace.keys();
     }
 
-    /** What the primaries hold now, asked past every client and link; without the keys that nobody can be asked for. */
+    /** Reads the final values from the primaries, bypassing clients and proxies. Keys that cannot be read are left out. */
     private Map<Integer, long[]> finals(Function<Key, @Nullable LocalServer> owners) {
         Map<Integer, long[]> finals = new HashMap<>();
         for (Key key : keyspace.keys()) {

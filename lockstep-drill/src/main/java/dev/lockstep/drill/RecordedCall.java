@@ -8,7 +8,7 @@ package dev.lockstep.drill;
  *     exist reads as 0; {@link #FOREIGN} stands for a value that this workload cannot have written. Without meaning for
  *     a read or an increment that failed
  */
-record Call(Actor actor, Op op, int key, long value, long invoked, long returned, Outcome outcome) {
+record RecordedCall(Actor actor, Op op, int key, long value, long invoked, long returned, Outcome outcome) {
 
     static final long FOREIGN = -1;
 

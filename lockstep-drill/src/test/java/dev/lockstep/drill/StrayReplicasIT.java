@@ -12,15 +12,15 @@ import java.util.List;
 import org.junit.jupiter.api.Test;
 
 /** A replica that follows another shard leaves its own without a copy. */
-class ShepherdIT {
+class StrayReplicasIT {
     private final long origin = System.nanoTime();
 
     @Test
     void sendsAReplicaBackToItsShard() {
         try (LocalDeployment redis = DrillIT.started(LocalRedis.cluster().password("drill"))) {
-            Witnesses witnesses = new Witnesses(3);
-            SlotOwners.number(redis, witnesses);
-            try (Watch watch = new Watch(redis, witnesses, () -> System.nanoTime() - origin)) {
+            ObservedShards observed = new ObservedShards(3);
+            SlotOwners.number(redis, observed);
+            try (ServerPoller watch = new ServerPoller(redis, observed, () -> System.nanoTime() - origin)) {
                 await().atMost(20, SECONDS).until(() -> {
                     watch.tick();
                     return watch.isWhole();
@@ -30,15 +30,15 @@ class ShepherdIT {
 
                 stray.command(
                         "CLUSTER", "REPLICATE", String.valueOf(primaries.get(1).command("CLUSTER", "MYID")));
-                await().atMost(20, SECONDS).until(() -> witnesses.strays().equals(List.of(stray.name())));
+                await().atMost(20, SECONDS).until(() -> observed.strays().equals(List.of(stray.name())));
                 assertThat(watch.isWhole()).isFalse();
                 assertThat(watch.trouble()).endsWith("and of another shard " + stray.name());
 
                 List<String> told = new ArrayList<>();
-                Shepherd shepherd = new Shepherd(redis, witnesses, told::add);
+                StrayReplicas strayReplicas = new StrayReplicas(redis, observed, told::add);
                 await().atMost(20, SECONDS).until(() -> {
                     watch.tick();
-                    shepherd.tick();
+                    strayReplicas.tick();
                     return watch.isWhole();
                 });
                 assertThat(redis.replicas(primaries.get(0))).contains(stray);

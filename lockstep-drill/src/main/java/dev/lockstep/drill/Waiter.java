@@ -1,21 +1,23 @@
 package dev.lockstep.drill;
 
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
 /**
- * Whoever waits for something, with a bound.
+ * Waits for conditions, with a time limit.
  *
  * @param clock nanoseconds since some moment
  */
-record Patience(LongSupplier clock) {
+record Waiter(LongSupplier clock) {
 
     private static final long LOOK_MILLIS = 20;
 
-    /** Whether it was so before the time was up; a look that fails has seen nothing. */
-    boolean sees(BooleanSupplier condition, Duration bound) throws InterruptedException {
+    /** Returns whether the condition became true in time. A check that throws counts as false. */
+    boolean holdsWithin(BooleanSupplier condition, Duration bound) throws InterruptedException {
         long until = clock.getAsLong() + bound.toNanos();
         while (!isSo(condition)) {
             if (clock.getAsLong() >= until) {
@@ -26,10 +28,19 @@ record Patience(LongSupplier clock) {
         return true;
     }
 
-    /** @throws IllegalStateException with what was waited for, if it has not come about in time */
+    /** @throws IllegalStateException if the condition does not become true in time; the message includes {@code what} */
     void await(BooleanSupplier condition, Duration bound, String what) throws InterruptedException {
-        if (!sees(condition, bound)) {
+        if (!holdsWithin(condition, bound)) {
             throw new IllegalStateException("Not within " + DrillSettings.text(bound) + ": " + what);
+        }
+    }
+
+    /** Waits for the result, and throws a runtime exception of the task unwrapped. */
+    static <T> T join(CompletableFuture<T> task) {
+        try {
+            return task.join();
+        } catch (CompletionException e) {
+            throw e.getCause() instanceof RuntimeException why ? why : e;
         }
     }
 
@@ -37,7 +48,7 @@ record Patience(LongSupplier clock) {
         try {
             return condition.getAsBoolean();
         } catch (RuntimeException e) {
-            return false; // in the middle of a failover nobody may be there to ask
+            return false; // during a failover there may be no server to ask
         }
     }
 }

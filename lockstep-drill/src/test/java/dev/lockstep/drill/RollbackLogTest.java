@@ -4,14 +4,14 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import org.junit.jupiter.api.Test;
 
-class ToldSessionsTest {
-    private final ToldSessions told = new ToldSessions();
+class RollbackLogTest {
+    private final RollbackLog told = new RollbackLog();
 
     @Test
     void takesNoSessionForTheSharedOne() {
         told.told(null, 0, 10);
 
-        assertThat(told.all()).containsExactly(new Told(10, Actor.SHARED, 0));
+        assertThat(told.all()).containsExactly(new ReportedRollback(10, Actor.SHARED, 0));
     }
 
     @Test
@@ -21,7 +21,7 @@ class ToldSessionsTest {
         told.told(session, 0, 10);
         told.told(new Object(), 0, 11);
 
-        assertThat(told.all()).containsExactly(new Told(10, 4, 0));
+        assertThat(told.all()).containsExactly(new ReportedRollback(10, 4, 0));
     }
 
     @Test
@@ -35,6 +35,6 @@ class ToldSessionsTest {
         assertThat(told.all()).isEmpty();
 
         told.told(next, 0, 19); // by taking over the token
-        assertThat(told.all()).containsExactly(new Told(19, 4, 0));
+        assertThat(told.all()).containsExactly(new ReportedRollback(19, 4, 0));
     }
 }

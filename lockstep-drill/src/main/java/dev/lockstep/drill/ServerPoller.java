@@ -16,10 +16,11 @@ import java.util.function.LongSupplier;
 import java.util.stream.Collectors;
 
 /**
- * Asks every data node of a deployment about 20 times a second what it is, and reports to {@link Witnesses}; and,
- * a little less often, every Sentinel whom it follows, or every node of a cluster what it says of the others. A thread per server, so that a frozen one holds up nobody; past the links, so that their faults do not blind it.
+ * Polls every data node for its role about 20 times a second, and reports to {@link ObservedShards}. Less often, it asks every Sentinel for
+ * the primary, or every cluster node for its view of the others. Each server has its own thread, so that a frozen server delays no
+ * other poll. The polls bypass the proxies, so that link faults do not affect them.
  */
-final class Watch implements AutoCloseable {
+final class ServerPoller implements AutoCloseable {
     private static final long PERIOD_NANOS = 50_000_000;
     private static final long SILENT_NANOS = 400_000_000;
 
@@ -27,7 +28,7 @@ final class Watch implements AutoCloseable {
     static final long SURELY_ASKED_NANOS = SILENT_NANOS + 2 * PERIOD_NANOS;
 
     private final LocalDeployment deployment;
-    private final Witnesses witnesses;
+    private final ObservedShards observed;
     private final LongSupplier clock;
     private final Map<String, Long> askedAt = new ConcurrentHashMap<>();
     private final Map<String, String> words = new ConcurrentHashMap<>();
@@ -35,23 +36,23 @@ final class Watch implements AutoCloseable {
     private final Map<String, Thread> threads = new HashMap<>();
     private volatile boolean closed;
 
-    Watch(LocalDeployment deployment, Witnesses witnesses, LongSupplier clock) {
+    ServerPoller(LocalDeployment deployment, ObservedShards observed, LongSupplier clock) {
         this.deployment = deployment;
-        this.witnesses = witnesses;
+        this.observed = observed;
         this.clock = clock;
     }
 
-    /** To be called every now and then: takes in new nodes, lets go of removed ones, notices who keeps silent. */
+    /** Call this regularly. It starts polling new nodes, and notices silent ones. Polling of a removed node ends by itself. */
     synchronized void tick() {
         deployment.dataNodes().forEach(node -> start(node.name(), () -> watch(node)));
-        if (witnesses.count() > 1) {
+        if (observed.count() > 1) {
             deployment.dataNodes().forEach(node -> start(node.name() + "-gossip", () -> listen(node)));
         }
         deployment.sentinels().forEach(sentinel -> start(sentinel.name(), () -> hear(sentinel)));
         long now = clock.getAsLong();
         askedAt.forEach((node, asked) -> {
             if (now - asked > SILENT_NANOS) {
-                witnesses.silent(node, NodeLane.State.SILENT, asked);
+                observed.silent(node, NodeLane.State.SILENT, asked);
             }
         });
     }
@@ -68,7 +69,7 @@ final class Watch implements AutoCloseable {
     private void watch(LocalServer node) {
         while (!closed) {
             if (!deployment.dataNodes().contains(node)) {
-                witnesses.silent(node.name(), NodeLane.State.DOWN, clock.getAsLong());
+                observed.silent(node.name(), NodeLane.State.DOWN, clock.getAsLong());
                 return;
             }
             ask(node);
@@ -81,14 +82,14 @@ final class Watch implements AutoCloseable {
         askedAt.put(node.name(), asked);
         try {
             if (node.command("INFO", "replication") instanceof String text) {
-                witnesses.answered(node.name(), node.port(), ReplicationInfo.parse(text), asked, clock.getAsLong());
+                observed.answered(node.name(), node.port(), ReplicationInfo.parse(text), asked, clock.getAsLong());
             }
         } catch (LocalRedisException e) {
             boolean refused = e.getCause() instanceof ConnectException;
             boolean loading = String.valueOf(e.getMessage()).contains("LOADING");
             NodeLane.State state =
                     refused ? NodeLane.State.DOWN : loading ? NodeLane.State.CATCHING_UP : NodeLane.State.SILENT;
-            witnesses.silent(node.name(), state, asked);
+            observed.silent(node.name(), state, asked);
         } finally {
             askedAt.remove(node.name());
         }
@@ -105,7 +106,7 @@ final class Watch implements AutoCloseable {
 
     private boolean identify(LocalServer node) {
         try {
-            witnesses.identified(node.name(), String.valueOf(node.command("CLUSTER", "MYID")));
+            observed.identified(node.name(), String.valueOf(node.command("CLUSTER", "MYID")));
             return true;
         } catch (LocalRedisException e) {
             return false;
@@ -134,7 +135,7 @@ final class Watch implements AutoCloseable {
         try {
             if (sentinel.command("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster") instanceof List<?> address
                     && sentinel.command("SENTINEL", "REPLICAS", "mymaster") instanceof List<?> replicas
-                    && replicas.stream().anyMatch(Watch::canBePromoted)) {
+                    && replicas.stream().anyMatch(ServerPoller::canBePromoted)) {
                 return String.valueOf(address.get(1));
             }
             return "";
@@ -150,24 +151,24 @@ final class Watch implements AutoCloseable {
     }
 
     /**
-     * Whether one primary leads all data nodes of each shard, and those who watch agree: every Sentinel names it and sees a
-     * replica that it could promote; every node of a cluster serves, reaches all others, and names the same owners of slots.
+     * Whether one primary leads all data nodes of each shard, and all observers agree. Every Sentinel must name that primary and see a
+     * replica that it could promote. Every cluster node must serve, reach all others, and name the same slot owners.
      */
     boolean isWhole() {
         Map<String, Integer> ports = ports();
-        if (!witnesses.isWhole(ports)) {
+        if (!observed.isWhole(ports)) {
             return false;
         }
         return dissenters(ports).isEmpty();
     }
 
-    /** Those who watch and do not see the deployment as the data nodes themselves describe it. */
+    /** The Sentinels or cluster nodes whose view differs from what the data nodes report about themselves. */
     private List<String> dissenters(Map<String, Integer> ports) {
-        Set<Integer> primaries = witnesses.primaries().stream()
+        Set<Integer> primaries = observed.primaries().stream()
                 .map(ports::get)
                 .filter(Objects::nonNull)
                 .collect(Collectors.toSet());
-        if (witnesses.count() > 1) {
+        if (observed.count() > 1) {
             return ports.keySet().stream()
                     .filter(node -> !gossip.getOrDefault(node, Gossip.NONE).agrees(ports.size(), primaries))
                     .sorted()
@@ -180,7 +181,7 @@ final class Watch implements AutoCloseable {
                 .toList();
     }
 
-    /** A node that watches, and what it says if it is one of a cluster. */
+    /** An observer's name and, for a cluster node, its view. */
     private String told(String node) {
         Gossip said = gossip.get(node);
         return said == null
@@ -193,25 +194,25 @@ final class Watch implements AutoCloseable {
         return words.getOrDefault(sentinel, "");
     }
 
-    /** Why the deployment is not whole, in a few words. */
+    /** Why the deployment has not recovered, in a few words. */
     String trouble() {
         Map<String, Integer> ports = ports();
-        if (witnesses.isWhole(ports)) {
+        if (observed.isWhole(ports)) {
             return "not recovered as seen by "
                     + dissenters(ports).stream().map(this::told).collect(Collectors.joining("; "));
         }
-        List<String> replicas = witnesses.all().stream()
+        List<String> replicas = observed.all().stream()
                 .flatMap(shard -> shard.nodes(NodeLane.State.REPLICA).stream())
                 .toList();
-        List<String> strays = witnesses.strays();
-        return "the primaries are " + String.join(", ", witnesses.primaries()) + ", in step with them "
+        List<String> strays = observed.strays();
+        return "the primaries are " + String.join(", ", observed.primaries()) + ", in step with them "
                 + String.join(", ", replicas)
                 + (strays.isEmpty() ? "" : ", and of another shard " + String.join(", ", strays));
     }
 
-    /** Whether one primary leads all data nodes of this shard, by their own word. */
+    /** Whether one primary leads all data nodes of this shard, as they report it themselves. */
     boolean isWhole(int shard) {
-        return witnesses.isWhole(shard, ports());
+        return observed.isWhole(shard, ports());
     }
 
     private Map<String, Integer> ports() {

@@ -6,12 +6,12 @@ import dev.lockstep.topology.ReplicationInfo;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
 
-class WitnessTest {
+class ObservedShardTest {
     private static final String OLD = "a".repeat(40);
     private static final String NEW = "b".repeat(40);
     private static final String OTHER = "c".repeat(40);
 
-    private final Witness witness = new Witness(0);
+    private final ObservedShard observedShard = new ObservedShard(0);
 
     private static ReplicationInfo primary(String history, String parent) {
         return ReplicationInfo.parse("role:master\nmaster_replid:" + history + "\nmaster_replid2:" + parent
@@ -28,79 +28,79 @@ class WitnessTest {
     }
 
     private void start() {
-        witness.answered("node-1", primary(OLD), 0, 1);
-        witness.answered("node-2", replicaOf(1, "up"), 0, 1);
+        observedShard.answered("node-1", primary(OLD), 0, 1);
+        observedShard.answered("node-2", replicaOf(1, "up"), 0, 1);
     }
 
     @Test
     void seesNoChangeInTheFirstPrimary() {
         start();
 
-        assertThat(witness.primary()).isEqualTo("node-1");
-        assertThat(witness.changes()).isEmpty();
+        assertThat(observedShard.primary()).isEqualTo("node-1");
+        assertThat(observedShard.changes()).isEmpty();
     }
 
     @Test
     void boundsAPromotionByTheAnswersBeforeAndAfterIt() {
         start();
-        witness.answered("node-2", replicaOf(1, "down"), 50, 55);
-        witness.answered("node-2", primary(NEW, OLD), 90, 95);
+        observedShard.answered("node-2", replicaOf(1, "down"), 50, 55);
+        observedShard.answered("node-2", primary(NEW, OLD), 90, 95);
 
-        assertThat(witness.changes()).containsExactly(new PrimaryChange(0, 50, 95, "node-1", "node-2"));
+        assertThat(observedShard.changes()).containsExactly(new PrimaryChange(0, 50, 95, "node-1", "node-2"));
     }
 
     @Test
     void callsAPrimaryThatReturnsBesideItsSuccessorOusted() {
         start();
-        witness.silent("node-1", NodeLane.State.DOWN, 40);
-        witness.answered("node-2", primary(NEW, OLD), 90, 95);
-        witness.answered("node-1", primary(OTHER), 100, 105);
+        observedShard.silent("node-1", NodeLane.State.DOWN, 40);
+        observedShard.answered("node-2", primary(NEW, OLD), 90, 95);
+        observedShard.answered("node-1", primary(OTHER), 100, 105);
 
-        assertThat(witness.primary()).isEqualTo("node-2");
-        assertThat(witness.changes()).hasSize(1);
-        assertThat(witness.nodes(NodeLane.State.OUSTED)).containsExactly("node-1");
+        assertThat(observedShard.primary()).isEqualTo("node-2");
+        assertThat(observedShard.changes()).hasSize(1);
+        assertThat(observedShard.nodes(NodeLane.State.OUSTED)).containsExactly("node-1");
     }
 
     @Test
     void callsAPrimaryOustedThatNeverWentAway() {
         start();
-        witness.answered("node-2", primary(NEW, OLD), 90, 95);
+        observedShard.answered("node-2", primary(NEW, OLD), 90, 95);
 
-        assertThat(witness.nodes(NodeLane.State.OUSTED)).containsExactly("node-1");
+        assertThat(observedShard.nodes(NodeLane.State.OUSTED)).containsExactly("node-1");
     }
 
     @Test
     void countsARestartWithAnotherHistoryAsAChange() {
         start();
-        witness.silent("node-1", NodeLane.State.DOWN, 40);
-        witness.answered("node-1", primary(OTHER), 100, 105);
+        observedShard.silent("node-1", NodeLane.State.DOWN, 40);
+        observedShard.answered("node-1", primary(OTHER), 100, 105);
 
-        assertThat(witness.changes()).containsExactly(new PrimaryChange(0, 0, 105, "node-1", "node-1"));
+        assertThat(observedShard.changes()).containsExactly(new PrimaryChange(0, 0, 105, "node-1", "node-1"));
     }
 
     @Test
     void isWholeOnlyWithEveryReplicaInStepWithThePrimary() {
         Map<String, Integer> ports = Map.of("node-1", 1, "node-2", 2);
         start();
-        assertThat(witness.isWhole(ports)).isTrue();
+        assertThat(observedShard.isWhole(ports)).isTrue();
 
-        witness.answered("node-2", replicaOf(1, "down"), 10, 11);
-        assertThat(witness.isWhole(ports)).isFalse();
+        observedShard.answered("node-2", replicaOf(1, "down"), 10, 11);
+        assertThat(observedShard.isWhole(ports)).isFalse();
 
-        witness.answered("node-2", replicaOf(3, "up"), 20, 21);
-        assertThat(witness.isWhole(ports)).isFalse();
+        observedShard.answered("node-2", replicaOf(3, "up"), 20, 21);
+        assertThat(observedShard.isWhole(ports)).isFalse();
 
-        witness.answered("node-2", replicaOf(1, "up"), 30, 31);
-        assertThat(witness.isWhole(Map.of("node-1", 1, "node-2", 2, "node-3", 3)))
+        observedShard.answered("node-2", replicaOf(1, "up"), 30, 31);
+        assertThat(observedShard.isWhole(Map.of("node-1", 1, "node-2", 2, "node-3", 3)))
                 .isFalse();
     }
 
     @Test
     void drawsLanesWithoutGaps() {
         start();
-        witness.silent("node-1", NodeLane.State.DOWN, 40);
+        observedShard.silent("node-1", NodeLane.State.DOWN, 40);
 
-        assertThat(witness.lanes(100).get(0))
+        assertThat(observedShard.lanes(100).get(0))
                 .isEqualTo(new NodeLane(
                         "node-1",
                         java.util.List.of(

@@ -19,15 +19,16 @@ import io.lettuce.core.resource.ClientResources;
 import java.net.URI;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.TimeUnit;
 
 /**
  * Plain Lettuce's connections to a drilled deployment, as its documentation advises for it.
  *
  * @param primary calls the primaries
  * @param replicas reads from replicas where it can
- * @param settings what of them is not a default, one line each
+ * @param settings the settings that are not defaults, one line each
  */
-record LettuceLines(
+record LettuceConnections(
         RedisClusterCommands<String, String> primary,
         RedisClusterCommands<String, String> replicas,
         List<String> settings,
@@ -36,12 +37,20 @@ record LettuceLines(
     private static final String CLUSTER = "redis-cluster:";
     private static final Duration REFRESH = Duration.ofSeconds(5);
 
-    /** @param timeout of each call */
-    static LettuceLines open(String uri, Duration timeout, ClientResources resources) {
-        return uri.startsWith(CLUSTER) ? cluster(uri, timeout, resources) : sentinel(uri, timeout, resources);
+    /**
+     * @param timeout of each call
+     * @param resources are shut down together with the connections, and also if connecting fails
+     */
+    static LettuceConnections open(String uri, Duration timeout, ClientResources resources) {
+        try {
+            return uri.startsWith(CLUSTER) ? cluster(uri, timeout, resources) : sentinel(uri, timeout, resources);
+        } catch (RuntimeException e) {
+            shutdown(resources);
+            throw e;
+        }
     }
 
-    private static LettuceLines sentinel(String address, Duration timeout, ClientResources resources) {
+    private static LettuceConnections sentinel(String address, Duration timeout, ClientResources resources) {
         RedisURI uri = RedisURI.create(address);
         uri.setTimeout(timeout);
         RedisClient client = RedisClient.create(resources);
@@ -55,7 +64,7 @@ record LettuceLines(
             StatefulRedisMasterReplicaConnection<String, String> replicas =
                     MasterReplica.connect(client, StringCodec.UTF8, uri);
             replicas.setReadFrom(ReadFrom.REPLICA_PREFERRED);
-            return new LettuceLines(
+            return new LettuceConnections(
                     primary.sync(),
                     replicas.sync(),
                     List.of(
@@ -66,6 +75,7 @@ record LettuceLines(
                         primary.close();
                         replicas.close();
                         shutdown(client);
+                        shutdown(resources);
                     });
         } catch (RuntimeException e) {
             shutdown(client);
@@ -73,7 +83,7 @@ record LettuceLines(
         }
     }
 
-    private static LettuceLines cluster(String address, Duration timeout, ClientResources resources) {
+    private static LettuceConnections cluster(String address, Duration timeout, ClientResources resources) {
         List<RedisURI> uris = RedisClusterURIUtil.toRedisURIs(URI.create(address.replaceFirst(CLUSTER, "redis:")));
         uris.forEach(uri -> uri.setTimeout(timeout));
         RedisClusterClient client = RedisClusterClient.create(resources, uris);
@@ -88,7 +98,7 @@ record LettuceLines(
             primary.setReadFrom(ReadFrom.MASTER);
             StatefulRedisClusterConnection<String, String> replicas = client.connect(StringCodec.UTF8);
             replicas.setReadFrom(ReadFrom.REPLICA_PREFERRED);
-            return new LettuceLines(
+            return new LettuceConnections(
                     primary.sync(),
                     replicas.sync(),
                     List.of(
@@ -101,6 +111,7 @@ record LettuceLines(
                         primary.close();
                         replicas.close();
                         shutdown(client);
+                        shutdown(resources);
                     });
         } catch (RuntimeException e) {
             shutdown(client);
@@ -110,5 +121,10 @@ record LettuceLines(
 
     private static void shutdown(AbstractRedisClient client) {
         client.shutdown(Duration.ZERO, Duration.ofSeconds(2));
+    }
+
+    private static void shutdown(ClientResources resources) {
+        // Without the quiet period, a cluster client that is refreshing its topology would complain.
+        resources.shutdown(200, 2_000, TimeUnit.MILLISECONDS).awaitUninterruptibly(5, TimeUnit.SECONDS);
     }
 }

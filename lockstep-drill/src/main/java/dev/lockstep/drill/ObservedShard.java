@@ -9,12 +9,12 @@ import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the drill itself saw of one shard's data nodes: what each was when, and when another one became primary.
+ * What the drill itself observed of one shard's data nodes: the states of each node, and the changes of primary.
  *
- * <p>Made of answers and silences that others report to it ({@link Watch} does); reads no clock. Thread-safe.
+ * <p>{@link ServerPoller} reports the replies and silences of the nodes to this class, which reads no clock. Thread-safe.
  */
-final class Witness {
-    private static final class Lane {
+final class ObservedShard {
+    private static final class NodeStates {
         final List<NodeLane.Span> spans = new ArrayList<>();
         NodeLane.@Nullable State state;
         long since;
@@ -41,7 +41,7 @@ final class Witness {
     }
 
     private final int shard;
-    private final Map<String, Lane> lanes = new TreeMap<>();
+    private final Map<String, NodeStates> lanes = new TreeMap<>();
     private final List<PrimaryChange> changes = new ArrayList<>();
 
     @Nullable
@@ -49,13 +49,13 @@ final class Witness {
 
     private String history = "";
 
-    Witness(int shard) {
+    ObservedShard(int shard) {
         this.shard = shard;
     }
 
-    private Lane lane(String node) {
+    private NodeStates lane(String node) {
         return lanes.computeIfAbsent(node, name -> {
-            Lane lane = new Lane();
+            NodeStates lane = new NodeStates();
             lane.become(NodeLane.State.DOWN, 0);
             return lane;
         });
@@ -63,7 +63,7 @@ final class Witness {
 
     /** The node answered. */
     synchronized void answered(String node, ReplicationInfo info, long asked, long answered) {
-        Lane lane = lane(node);
+        NodeStates lane = lane(node);
         lane.info = info;
         if (info.role() == Role.REPLICA) {
             boolean inStep = info.linkUp() && !info.syncInProgress();
@@ -85,7 +85,7 @@ final class Witness {
         }
         lane.become(NodeLane.State.PRIMARY, answered);
         lane.before = asked;
-        // Whoever else still calls itself primary is not any more.
+        // Any other node that still claims to be the primary has been replaced.
         lanes.forEach((name, other) -> {
             if (!name.equals(node) && other.state == NodeLane.State.PRIMARY) {
                 other.become(NodeLane.State.OUSTED, answered);
@@ -93,9 +93,9 @@ final class Witness {
         });
     }
 
-    /** A node that says it is primary is the primary if it continues the history, or if nobody else is left who does. */
+    /** A node that says it is primary is the primary if it continues the history, or if no other primary is up. */
     private boolean takesOver(ReplicationInfo info) {
-        Lane known = primary == null ? null : lanes.get(primary);
+        NodeStates known = primary == null ? null : lanes.get(primary);
         return known == null || known.state != NodeLane.State.PRIMARY || history.equals(info.parentHistory());
     }
 
@@ -110,7 +110,7 @@ final class Witness {
     }
 
     synchronized boolean isPrimaryUp() {
-        Lane lane = primary == null ? null : lanes.get(primary);
+        NodeStates lane = primary == null ? null : lanes.get(primary);
         return lane != null && lane.state == NodeLane.State.PRIMARY;
     }
 
@@ -122,14 +122,14 @@ final class Witness {
                 .toList();
     }
 
-    /** One primary, and each of these nodes a replica that follows its port and is in step. */
+    /** Whether the shard has one primary, and each other given node is a replica that follows its port and is in sync. */
     synchronized boolean isWhole(Map<String, Integer> nodePorts) {
         Integer port = primary == null ? null : nodePorts.get(primary);
         if (port == null || !isPrimaryUp()) {
             return false;
         }
         for (String node : nodePorts.keySet()) {
-            Lane lane = lanes.get(node);
+            NodeStates lane = lanes.get(node);
             if (lane == null || lane.info == null) {
                 return false;
             }
@@ -141,9 +141,9 @@ final class Witness {
         return true;
     }
 
-    /** The port of the primary whom this node followed when it last answered; -1 if it was none's replica. */
+    /** The port of the primary that this node followed when it last answered; -1 if it was not a replica. */
     synchronized int followedBy(String node) {
-        Lane lane = lanes.get(node);
+        NodeStates lane = lanes.get(node);
         ReplicationInfo info = lane == null ? null : lane.info;
         return info == null || info.role() != Role.REPLICA || info.primary() == null
                 ? -1
@@ -154,7 +154,7 @@ final class Witness {
         return List.copyOf(changes);
     }
 
-    /** Every node's lane until a time. */
+    /** The states of every node up to the given time. */
     synchronized List<NodeLane> lanes(long until) {
         List<NodeLane> all = new ArrayList<>();
         lanes.forEach((name, lane) -> {

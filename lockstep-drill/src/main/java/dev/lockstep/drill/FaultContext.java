@@ -7,21 +7,21 @@ import java.util.Set;
 import java.util.function.LongSupplier;
 
 /**
- * What faults are done to: the servers, what is seen of them, and where the keys of the workload are.
+ * What a fault works with: the servers, their observed state, and the slots of the workload's keys.
  *
  * @param keySlots the slots in which the workload has keys
  * @param clock nanoseconds since the first call
  */
-record Ground(
+record FaultContext(
         LocalDeployment deployment,
-        Witnesses witnesses,
+        ObservedShards observed,
         Placement placement,
         Set<Integer> keySlots,
         LongSupplier clock) {
 
     /** The present or last primary of a shard. */
     LocalServer primary(int shard) {
-        return deployment.server(String.valueOf(witnesses.shard(shard).primary()));
+        return deployment.server(String.valueOf(observed.shard(shard).primary()));
     }
 
     List<LocalServer> named(List<String> names) {

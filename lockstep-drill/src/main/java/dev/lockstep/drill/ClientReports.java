@@ -1,0 +1,25 @@
+package dev.lockstep.drill;
+
+import java.util.List;
+import java.util.Map;
+
+/**
+ * What a client reported besides the replies to its calls.
+ *
+ * @param sessions the rollbacks that it reported to its sessions
+ * @param lost how many acknowledged writes it reported as lost, by key name
+ * @param emptied its reports that a shard may have lost even what all its replicas held
+ * @param unconfirmed whether it reports durable writes that too few replicas hold
+ */
+record ClientReports(
+        List<ReportedRollback> sessions, Map<String, Long> lost, List<Emptied> emptied, boolean unconfirmed) {
+    static final ClientReports NONE = new ClientReports(List.of(), Map.of(), List.of(), false);
+
+    record Emptied(long at, int shard) {}
+
+    ClientReports {
+        sessions = List.copyOf(sessions);
+        lost = Map.copyOf(lost);
+        emptied = List.copyOf(emptied);
+    }
+}

@@ -1,0 +1,8 @@
+package dev.lockstep.drill;
+
+/**
+ * A client's report to a session that writes which the session had seen are gone.
+ *
+ * @param session the session that got the report, or {@link Actor#SHARED}
+ */
+record ReportedRollback(long at, int session, int shard) {}
