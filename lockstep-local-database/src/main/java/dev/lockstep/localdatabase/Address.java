@@ -8,7 +8,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.IntSupplier;
 
-/** A port that leads each new connection to the server of the moment and leaves open ones alone, as a name in DNS does. */
+/** A port that forwards each new connection to the current server and leaves open ones alone, as a DNS name does. */
 final class Address implements AutoCloseable {
 
     private static final int BACKLOG = 512;

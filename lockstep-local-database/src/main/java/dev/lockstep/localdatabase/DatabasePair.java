@@ -11,8 +11,8 @@ import java.util.function.Consumer;
  * A primary and its replica behind one stable address, with the faults that a database has in operation.
  *
  * <p>The replica follows two seconds behind. The application's user owns one database and has no rights on the server, so a replica
- * refuses its writes. Each fault may be repeated, and returns when the address accepts writes again. One thread at a time may cause
- * faults.
+ * refuses its writes. Each fault may be repeated, and returns when the address accepts writes again. Only one thread may cause faults
+ * at any one time.
  */
 public final class DatabasePair implements AutoCloseable {
 
@@ -165,7 +165,7 @@ public final class DatabasePair implements AutoCloseable {
             if (old.isMysql()) {
                 turn.run();
             } else {
-                address.cutDuring(turn); // else new connections would reach the old primary as soon as it is up again
+                address.cutDuring(turn); // or new connections would reach the restarted old primary
             }
         });
     }

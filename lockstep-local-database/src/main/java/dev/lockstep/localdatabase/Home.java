@@ -21,8 +21,8 @@ import org.jspecify.annotations.Nullable;
 /**
  * The folder, the port and the processes of one server, which all end when it is closed or this JVM dies.
  *
- * <p>A shell beside the JVM reads a pipe from it. When the pipe ends, the shell ends every process whose standard error is the log
- * in the folder, and removes the folder. Children inherit that mark, and a stranger that only names the folder does not have it.
+ * <p>A shell beside the JVM reads a pipe from it. When the pipe ends, the shell ends every process whose standard error is the log in
+ * the folder, and removes the folder. Children inherit that mark, and another process that only names the folder does not have it.
  */
 final class Home implements AutoCloseable {
 
@@ -53,7 +53,7 @@ final class Home implements AutoCloseable {
 
     private final Path folder;
     private final Process caretaker;
-    /** Bound but never listening: the server can listen beside it, and no stranger gets the port while the server is down. */
+    /** Bound but never listening: the server can listen beside it, and no other process gets the port while the server is down. */
     private final Socket port = new Socket();
 
     /** @param signal ends the processes at once, but lets them release shared memory if they have any */
@@ -96,7 +96,7 @@ final class Home implements AutoCloseable {
         }
     }
 
-    /** In a session of its own, so that Ctrl-C reaches only the JVM. */
+    /** Starts a process in its own session, so that Ctrl-C reaches only the JVM. */
     Process start(List<String> command) {
         ProcessBuilder builder = new ProcessBuilder("setsid");
         builder.command().addAll(command);

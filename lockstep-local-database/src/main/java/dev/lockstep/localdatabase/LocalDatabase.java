@@ -5,7 +5,7 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * One database server on 127.0.0.1: PostgreSQL, which comes along, or MariaDB or MySQL by its program.
+ * One database server on 127.0.0.1: the bundled PostgreSQL, or a given MariaDB or MySQL program.
  *
  * <p>It leaves nothing behind when it is closed or this JVM dies. The caller brings the JDBC driver of MariaDB or MySQL. Commits
  * survive a crash of the server, but not of the machine. One thread at a time may cause faults.
@@ -67,28 +67,28 @@ public abstract sealed class LocalDatabase implements AutoCloseable permits Post
         return Sql.run(url(""), statements);
     }
 
-    /** Starts it again, on the data that it had. */
+    /** Starts the server again, on the data that it had. */
     public abstract void start();
 
-    /** Ends it in order; returns when it has ended. */
+    /** Shuts the server down cleanly, and returns when it has ended. */
     public abstract void stop();
 
-    /** Ends it so that it can write nothing more; returns when it has ended. */
+    /** Ends the server so that it can write nothing more, and returns when it has ended. */
     public abstract void crash();
 
     /** Ends all connections of a user, as an administrator does. */
     public abstract void endConnections(String user);
 
     /**
-     * Makes it a replica. MariaDB and MySQL get what the primary commits from now on, and both servers need {@code --log-bin} and a
-     * {@code --server-id} of their own. PostgreSQL can follow only the other server of a {@link DatabasePair}.
+     * Makes this server a replica. MariaDB and MySQL get what the primary commits from now on, and both servers need {@code --log-bin}
+     * and a {@code --server-id} of their own. PostgreSQL can follow only the other server of a {@link DatabasePair}.
      */
     public abstract void follow(LocalDatabase primary);
 
     /** Makes a replica a primary. */
     public abstract void takeOver();
 
-    /** Makes it a replica that follows no server. MariaDB and MySQL keep their connections. */
+    /** Makes this server a replica that follows no server. MariaDB and MySQL keep their connections. */
     public abstract void demote();
 
     abstract String scheme();
@@ -99,7 +99,7 @@ public abstract sealed class LocalDatabase implements AutoCloseable permits Post
     /** Makes a database, and a user that has all rights in it and none on the server. */
     abstract void create(String database, String user);
 
-    /** Lets a replica apply each commit so much later. */
+    /** Makes a replica delay each commit by this much. */
     abstract void lag(Duration lag);
 
     /** Waits until a replica has applied what its primary has committed so far. */

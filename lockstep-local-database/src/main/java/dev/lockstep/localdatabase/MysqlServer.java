@@ -102,7 +102,7 @@ final class MysqlServer extends LocalDatabase {
                 "--bind-address=127.0.0.1",
                 "--socket=" + home.file("socket"),
                 "--pid-file=" + home.file("pid"),
-                "--secure-file-priv=" + home.file(""), // Debian's MySQL wants one that only an installation makes
+                "--secure-file-priv=" + home.file(""), // Debian's MySQL has its default folder only if installed
                 "--loose-mysqlx=OFF");
         command.addAll(options);
         process = home.serve(command, url(""));
@@ -191,7 +191,7 @@ final class MysqlServer extends LocalDatabase {
     public void demote() {
         CompletableFuture<?> readOnly = CompletableFuture.runAsync(
                 () -> run("set global read_only = 1"), task -> new Thread(task, "lockstep-read-only").start());
-        // It waits for running statements, and these may wait for the rows of a transaction that it holds up itself.
+        // Setting read_only waits for running statements, which may wait for rows of a transaction that it blocks.
         home.await("read_only", () -> {
             if (!readOnly.isDone()) {
                 kill(

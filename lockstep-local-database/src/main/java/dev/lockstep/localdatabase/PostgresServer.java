@@ -151,6 +151,6 @@ final class PostgresServer extends LocalDatabase {
 
     @Override
     void handOver(LocalDatabase replica) {
-        stop(); // which waits until a connected replica has the whole log
+        stop(); // stopping waits until a connected replica has the whole log
     }
 }

@@ -25,14 +25,14 @@ import javax.net.ssl.SSLSocketFactory;
 import javax.net.ssl.TrustManagerFactory;
 
 /**
- * The certificates of one deployment: an authority that signs one server certificate for 127.0.0.1 and localhost, and is
- * then forgotten. As PEM files for the servers, as a socket factory for us.
+ * The certificates of one deployment. An authority signs one server certificate for 127.0.0.1 and localhost, and its key is then
+ * discarded. The servers get PEM files, and this JVM gets a socket factory.
  */
 record Certificates(Path caFile, Path certFile, Path keyFile, SSLSocketFactory sockets) {
     private static final Duration VALID = Duration.ofDays(365);
     private static final byte[] ECDSA_WITH_SHA256 = Der.sequence(Der.oid("2a8648ce3d040302"));
 
-    /** Makes new ones in this folder, which must not exist. */
+    /** Creates new certificates in this folder, which must not exist. */
     static Certificates in(Path folder) {
         try {
             KeyPair authority = keys();

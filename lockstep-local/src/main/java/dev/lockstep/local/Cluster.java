@@ -15,7 +15,7 @@ import java.util.function.Predicate;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
-/** What the nodes of a cluster say of each other, and how they are made to know each other. */
+/** Forms a cluster from nodes, and reads each node's view of the others. */
 final class Cluster {
     static final int SLOTS = 16_384;
 
@@ -24,17 +24,17 @@ final class Cluster {
     private final List<LocalServer> nodes;
     private final Map<LocalServer, String> ids = new ConcurrentHashMap<>();
 
-    /** @param nodes all that were not removed, dead or alive; it changes */
+    /** @param nodes all nodes that were not removed, dead or alive; the list changes */
     Cluster(List<LocalServer> nodes) {
         this.nodes = nodes;
     }
 
-    /** The name by which the nodes know this one; it keeps it for life. */
+    /** The node's cluster id, which never changes. */
     String id(LocalServer node) {
         return ids.computeIfAbsent(node, n -> String.valueOf(n.command("CLUSTER", "MYID")));
     }
 
-    /** Makes one cluster of all nodes, in which these share the slots evenly, as redis-cli would share them. */
+    /** Forms one cluster of all nodes, in which these primaries share the slots evenly, as with redis-cli. */
     void form(List<LocalServer> primaries, Deadline deadline) {
         double each = (double) SLOTS / primaries.size();
         int first = 0;
@@ -43,7 +43,7 @@ final class Cluster {
             List<String> claim = new ArrayList<>(List.of("CLUSTER", "ADDSLOTS"));
             IntStream.rangeClosed(first, last).forEach(slot -> claim.add("" + slot));
             primaries.get(i).command(claim.toArray(String[]::new));
-            // Epochs that differ from the beginning: otherwise the nodes would have to sort that out first.
+            // Start with different epochs, or the nodes would first have to resolve their collisions.
             primaries.get(i).command("CLUSTER", "SET-CONFIG-EPOCH", "" + (i + 1));
             first = last + 1;
         }
@@ -89,7 +89,7 @@ final class Cluster {
                 () -> isServing(node) || others.stream().noneMatch(Cluster::isServing));
     }
 
-    /** Whether a node says that the cluster is up, as it sees it. */
+    /** Whether this node reports that the cluster is up. */
     static boolean isServing(LocalServer node) {
         return "ok".equals(info(node).get("cluster_state"));
     }
@@ -98,7 +98,7 @@ final class Cluster {
         return seen.id().equals(id(node)) && seen.isWell();
     }
 
-    /** Makes a node that has joined a replica. Returns when all that answer see it so. */
+    /** Makes a node that has joined a replica. Returns when all nodes that answer see that. */
     void replicate(LocalServer replica, LocalServer primary, Deadline deadline) {
         replica.command("CLUSTER", "REPLICATE", id(primary));
         for (LocalServer node : views().keySet()) {
@@ -142,11 +142,11 @@ final class Cluster {
             node.command(PROBE_BOUND, "CLUSTER", "FORGET", id);
             return true;
         } catch (LocalRedisException e) {
-            return false; // frozen, or told by another one meanwhile: look again
+            return false; // the node is frozen, or another node has informed it meanwhile: check again
         }
     }
 
-    /** Whom a node follows by the word of one that answers; null when it is a primary, or nobody knows it. */
+    /** The id of this node's primary, as any answering node sees it; null if the node is a primary or unknown. */
     @Nullable
     String primaryIdOf(LocalServer node) {
         return views().values().stream()
@@ -159,7 +159,7 @@ final class Cluster {
                 .orElse(null);
     }
 
-    /** Whether somebody who answers sees this node own slots, or a replica follow it. */
+    /** Whether any answering node sees that this node owns slots or has a replica. */
     boolean isNeeded(LocalServer node) {
         String id = id(node);
         return views().values().stream()
@@ -176,9 +176,8 @@ final class Cluster {
     }
 
     /**
-     * Who owns each slot, dead or alive, by the claim with the highest epoch. What a node that answers owns is known only
-     * to itself: what others say of it may be old under an epoch that is new. For one that does not answer the others
-     * speak.
+     * The owner of each slot, dead or alive, by the claim with the highest epoch. For a node that answers, only its own claim counts:
+     * other nodes may report its old slots under a new epoch. For a silent node, the others' reports count.
      */
     SortedMap<Integer, LocalServer> owners(Map<LocalServer, List<ClusterNode>> views) {
         SortedMap<Integer, LocalServer> owners = new TreeMap<>();
@@ -200,7 +199,7 @@ final class Cluster {
         return owners;
     }
 
-    /** The slots of which everybody who answers knows that this node owns them, and nobody still moves them. */
+    /** The slots that every answering node assigns to this owner, and that no node is still moving. */
     BitSet settledAt(LocalServer owner) {
         BitSet settled = new BitSet(SLOTS);
         settled.set(0, SLOTS);
@@ -218,7 +217,7 @@ final class Cluster {
         return views.isEmpty() ? new BitSet() : settled;
     }
 
-    /** Whether everybody who answers, one node aside, says that this one owns the slot. */
+    /** Whether every answering node except {@code aside} assigns the slot to this owner. */
     boolean isHeard(int slot, LocalServer owner, LocalServer aside) {
         Map<LocalServer, List<ClusterNode>> views = views();
         views.remove(aside);
@@ -228,12 +227,12 @@ final class Cluster {
                                 said.id().equals(id(owner)) && said.slots().get(slot)));
     }
 
-    /** What this node says that it owns itself. */
+    /** The slots that this node reports as its own. */
     static BitSet ownedBy(LocalServer node, Map<LocalServer, List<ClusterNode>> views) {
         return ownWord(node, views, ClusterNode::slots);
     }
 
-    /** What this node says that it is importing or migrating. */
+    /** The slots that this node reports as importing or migrating. */
     static BitSet movedBy(LocalServer node, Map<LocalServer, List<ClusterNode>> views) {
         return ownWord(node, views, ClusterNode::moving);
     }
@@ -256,7 +255,7 @@ final class Cluster {
         return nodes.stream().filter(n -> n.port() == port).findFirst().orElse(null);
     }
 
-    /** What every node says that answers soon. */
+    /** The view of every node that answers promptly. */
     Map<LocalServer, List<ClusterNode>> views() {
         Map<LocalServer, List<ClusterNode>> views = new LinkedHashMap<>();
         for (LocalServer node : nodes) {
@@ -272,7 +271,7 @@ final class Cluster {
         return view(node).stream().anyMatch(what);
     }
 
-    /** What this node says; empty when it does not answer soon. */
+    /** This node's view; empty if it does not answer promptly. */
     private static List<ClusterNode> view(LocalServer node) {
         try {
             return ClusterNode.parseAll(String.valueOf(node.command(PROBE_BOUND, "CLUSTER", "NODES")));

@@ -5,12 +5,12 @@ import java.util.List;
 import java.util.Set;
 
 /**
- * What one node of a cluster says of another one, or of itself: a line of {@code CLUSTER NODES}.
+ * One line of {@code CLUSTER NODES}: a node's view of another node, or of itself.
  *
- * @param port the data port that others are told
- * @param primaryId whom it follows; "-" when it is a primary
+ * @param port the announced data port
+ * @param primaryId the id of its primary; "-" if it is a primary
  * @param epoch the epoch in which its slots became its own; a replica has that of its primary
- * @param slots what it owns
+ * @param slots the slots that it owns
  * @param moving slots that it is importing or migrating; a node says this only of itself
  */
 record ClusterNode(
@@ -72,7 +72,7 @@ record ClusterNode(
         return flags.contains("slave") && primaryId.equals(id);
     }
 
-    /** Whether the one who says this has met it, and does not think it dead. */
+    /** Whether the reporting node has met this node, and does not consider it failed. */
     boolean isWell() {
         return linked && flags.stream().noneMatch(Set.of("handshake", "noaddr", "fail", "fail?")::contains);
     }

@@ -59,7 +59,7 @@ final class Conf {
         return this;
     }
 
-    /** A user with rights and passwords, of which a report shows only the former. */
+    /** Adds a user with permissions and passwords. A report shows only the permissions. */
     Conf user(String words) {
         return place("user", words, words.replaceAll("(?<=\\s)([><#!])\\S+", "$1***"));
     }

@@ -19,11 +19,11 @@ import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The redis-server that comes along as a resource, unpacked once into the first folder from which it may be run.
+ * The bundled redis-server, unpacked once into the first folder from which it may be run.
  *
- * <p>That is the user's cache folder, or, where it is mounted noexec or cannot be written to, one for temporary files. The
- * file is named by a hash of its content, so a new version never meets an old file. Only a folder that nobody else can
- * write to is used, because what lies there is run.
+ * <p>That is the user's cache folder, or, where it is mounted noexec or cannot be written to, one for temporary files. The file is
+ * named by a hash of its content, so a new version never meets an old file. Only a folder that no other user can write to is used,
+ * because the file there gets executed.
  */
 final class EmbeddedBinary {
     static final String RESOURCE = "/redis-server-7.0.15-" + platform();
@@ -67,7 +67,7 @@ final class EmbeddedBinary {
                 .toList();
     }
 
-    /** Unpacks it into the first of these folders from which it may be run. */
+    /** Unpacks the server into the first of these folders from which it may be run. */
     static @Nullable Path unpack(List<Path> folders) {
         byte[] content = content();
         if (content == null) {
@@ -81,7 +81,7 @@ final class EmbeddedBinary {
                 mustBeOursAlone(folder);
                 return unpack(content, folder.resolve(name));
             } catch (IOException e) {
-                // The message of some is only the name of a file.
+                // Some exceptions have only a file name as their message.
                 refusals.append("\n  ").append(folder).append(": ").append(e.getMessage());
                 refusals.append(
                         e instanceof FileSystemException ? " (" + e.getClass().getSimpleName() + ")" : "");
@@ -123,7 +123,7 @@ final class EmbeddedBinary {
         return PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------"));
     }
 
-    /** A user id may have no name, so a file of ours shows who we are. */
+    /** Compares the folder's owner with that of a new file, because a user id may have no name. */
     private static void mustBeOursAlone(Path folder) throws IOException {
         Path ours = Files.createTempFile(folder, "part-", null);
         try {

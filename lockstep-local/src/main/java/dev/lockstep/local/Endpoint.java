@@ -9,7 +9,7 @@ import javax.net.ssl.SSLSocket;
 import javax.net.ssl.SSLSocketFactory;
 import org.jspecify.annotations.Nullable;
 
-/** Where a server of ours listens, and what it takes to be let in. */
+/** Where a local server listens, with the login and TLS settings that it requires. */
 record Endpoint(int port, @Nullable Login login, @Nullable SSLSocketFactory tls) {
 
     RespConnection connect(Duration timeout) throws IOException {

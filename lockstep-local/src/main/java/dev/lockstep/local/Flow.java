@@ -8,7 +8,7 @@ import java.util.ArrayDeque;
 
 /** The bytes of one direction of a connection, on their way from a source to a sink. Used by one thread. */
 final class Flow {
-    /** How much may be on its way; then the source has to wait, as on a full wire. */
+    /** The most bytes in transit. Beyond that the source must wait, as with a full network buffer. */
     private static final int LIMIT = 4 * 1024 * 1024;
 
     private record Chunk(ByteBuffer bytes, long dueNanos) {}

@@ -29,7 +29,7 @@ final class Foundry implements AutoCloseable {
         this.guardian = new Guardian(folder, plan.dir == null);
     }
 
-    /** Makes the folder and what must be there before the first server. */
+    /** Creates the folder and everything else that the first server needs. */
     void open() {
         try {
             guardian.makeFolder();
@@ -55,7 +55,7 @@ final class Foundry implements AutoCloseable {
         Conf at(Ports ports);
     }
 
-    /** A free port may be lost to somebody who did not look; then another is tried. */
+    /** Tries another port if a different process takes the free one first. */
     private LocalServer startServer(String name, int fixedPort, Deadline deadline, ConfForPorts confForPorts) {
         for (int tries = 1; ; tries++) {
             LocalServer server = newServer(name, fixedPort, confForPorts);
@@ -154,7 +154,7 @@ final class Foundry implements AutoCloseable {
         if (network == null) {
             conf.add("bind", "127.0.0.1");
         } else if (binary.isBefore7()) {
-            // There the first address at which a server listens is the one from which it calls others.
+            // Before 7.0, a server connects to others from the first address at which it listens.
             conf.place("bind", network.sourceAddress(name) + " 127.0.0.1");
         } else {
             conf.add("bind", "127.0.0.1").place("bind-source-addr", network.sourceAddress(name));
@@ -192,7 +192,7 @@ final class Foundry implements AutoCloseable {
         }
         // The append-only file without fsync is written before every reply: it survives SIGKILL, not a power cut.
         conf.add("save", "\"\"").add("appendonly", "yes").add("appendfsync", "no");
-        // Long histories keep a returning node on the short way (partial resynchronisation).
+        // A large backlog lets a returning node use a partial resynchronization.
         conf.add("repl-backlog-size", "64mb").add("repl-backlog-ttl", "0").add("repl-diskless-sync-delay", "0");
         conf.override(plan.config);
         if (plan.user != null && !isDefined(plan.user)) {
@@ -201,7 +201,7 @@ final class Foundry implements AutoCloseable {
         return conf;
     }
 
-    /** Whether the plan's own lines say what this user may do; redis-server refuses a second word on it. */
+    /** Whether the plan's own lines say what this user may do; redis-server refuses a second definition. */
     private boolean isDefined(Login user) {
         return plan.config.stream()
                 .anyMatch(line -> line.startsWith("aclfile ") || line.startsWith("user " + user.user() + " "));
@@ -211,7 +211,7 @@ final class Foundry implements AutoCloseable {
         conf.add("cluster-enabled", "yes").explain("cluster-config-file", ServerSpec.CLUSTER_FILE);
         conf.place("cluster-announce-bus-port", ports.toldBus());
         if (!binary.isBefore7()) {
-            // The bus has a port of its own, because 10000 above the other one may be somebody else's.
+            // The bus gets its own port, because the data port plus 10000 may be in use.
             conf.place("cluster-port", ports.ownBus());
         }
         conf.add("cluster-announce-ip", "127.0.0.1");
@@ -226,7 +226,8 @@ final class Foundry implements AutoCloseable {
         } else {
             conf.add("cluster-require-full-coverage", "no");
         }
-        // Who follows whom is the test's to say. And 0 as validity factor would let an empty replica take over.
+        // The test decides which replica follows which primary. A validity factor of 0 would let an empty
+        // replica take over.
         conf.add("cluster-allow-replica-migration", "no").explain("cluster-replica-validity-factor", "10");
     }
 

@@ -21,17 +21,16 @@ import org.slf4j.LoggerFactory;
 /**
  * The owner of a deployment's processes and folder, which ends both even if this JVM is killed.
  *
- * <p>A JVM that gets SIGKILL runs no code of its own any more, so something else must outlive it. Two small shells do,
- * each in a session of its own (a signal to the JVM's process group does not reach them) and deaf to INT, TERM and HUP.
- * Each reads a pipe from the JVM. Every line on it is the whole list of live servers, as {@code pid:start} pairs; the last
- * line counts. End-of-file means that the JVM is gone, however it went: the shell kills every process of the list that
- * still is the one which was started then (a process id is used again, a start time is not), waits until they are dead,
- * and removes the folder if it is a temporary one. SIGKILL also ends a process frozen by SIGSTOP.
+ * <p>A JVM that gets SIGKILL runs no more code, so something else must outlive it. Two small shells do. Each has its own session, so
+ * that a signal to the JVM's process group does not reach it, and ignores INT, TERM and HUP. Each reads a pipe from the JVM. Every
+ * line is the whole list of live servers as {@code pid:start} pairs, and the last line counts. End-of-file means that the JVM is gone.
+ * The shell then kills every listed process whose start time still matches, since process ids are reused. It waits until they are
+ * dead, and removes the folder if it is temporary. SIGKILL also ends a process frozen by SIGSTOP.
  *
- * <p>There are two shells so that one survives when the JVM and the other are killed in one blow; the JVM replaces a
- * shell that dies. {@link #close} takes the same road: it closes the pipes and waits. A server is started only after its
- * process id is in the pipes (see {@link ServerProcess}), and the folder is made only after the shells run, so there is
- * no moment at which a server or folder exists that no shell knows.
+ * <p>There are two shells so that one survives when the JVM and the other are killed at once; the JVM replaces a shell that dies.
+ * {@link #close} uses the same mechanism: it closes the pipes and waits. A server is started only after its process id is in the pipes
+ * (see {@link ServerProcess}), and the folder is made only after the shells run, so there is no moment at which a server or folder
+ * exists that no shell knows.
  */
 final class Guardian implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Guardian.class);
@@ -91,7 +90,7 @@ final class Guardian implements AutoCloseable {
         }
     }
 
-    /** Words before a command that put its process into a session of its own, where the system has them. */
+    /** The command prefix that gives a process its own session, if the system has {@code setsid}. */
     static List<String> ownSession() {
         for (String dir : System.getenv().getOrDefault("PATH", "/usr/bin:/bin").split(":", -1)) {
             if (Files.isExecutable(Path.of(dir, "setsid"))) {
@@ -129,7 +128,7 @@ final class Guardian implements AutoCloseable {
         }
     }
 
-    /** Makes the folder, unless the end has begun: then nobody would remove it. */
+    /** Creates the folder, unless closing has begun, because no shell would remove it then. */
     synchronized void makeFolder() throws IOException {
         mustBeOpen();
         var ownerOnly = PosixFilePermissions.fromString("rwx------");
@@ -168,7 +167,7 @@ final class Guardian implements AutoCloseable {
         }
     }
 
-    /** When the process was started, in the words that the script reads too. */
+    /** The start time of the process, in the format that the script reads. */
     private static String start(long pid) {
         Path stat = Path.of("/proc", Long.toString(pid), "stat");
         try {

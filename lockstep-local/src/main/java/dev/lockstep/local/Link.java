@@ -5,7 +5,7 @@ import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 
 /**
- * The wire between two servers, or between the application and a server: everything that either opened to the other.
+ * All connections between two servers, or between the application and a server, whichever side opened them.
  *
  * <p>Faults act on connections that are open and on those still to come. Thread-safe.
  */

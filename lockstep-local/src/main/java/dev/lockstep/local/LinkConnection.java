@@ -26,7 +26,7 @@ public final class LinkConnection {
         change(true, true);
     }
 
-    /** Lets requests pass and holds replies: what was sent is done, and the caller does not learn it. */
+    /** Lets requests pass and holds replies, so the server executes commands without the caller learning of it. */
     public void holdReplies() {
         change(false, true);
     }

@@ -2,7 +2,7 @@ package dev.lockstep.local;
 
 import java.time.Duration;
 
-/** What is wrong now with a link or with one connection; set by any thread, read by the thread that carries the bytes. */
+/** The current faults of a link or of one connection. Any thread sets them, and the proxy's thread reads them. */
 final class LinkFaults {
     private volatile boolean requestsHeld;
     private volatile boolean repliesHeld;

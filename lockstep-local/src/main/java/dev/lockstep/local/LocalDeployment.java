@@ -122,7 +122,7 @@ public final class LocalDeployment implements AutoCloseable {
         LocalServer node = foundry.startNode("node-" + ++nodesEver, fixedPort, primary, deadline);
         dataNodes.add(node);
         if (plan.isCluster()) {
-            cluster.id(node); // asked for while it lives
+            cluster.id(node); // fetch the id while the node is alive
         }
         return node;
     }
@@ -238,9 +238,9 @@ public final class LocalDeployment implements AutoCloseable {
     }
 
     /**
-     * The data node that says now that it is the primary. Of several, a node is passed over whose history another one
-     * continues under a new name; if that leaves several, the Sentinel with the newest configuration decides. In a
-     * cluster it is the owner of slot 0.
+     * The data node that currently reports that it is the primary. If several do, a node whose history another node continues under a
+     * new replication id is skipped. If several remain, the Sentinel with the newest configuration decides. In a cluster, this is the
+     * owner of slot 0.
      *
      * @throws LocalRedisException when no living node says so, or owns slot 0
      */
@@ -268,9 +268,9 @@ public final class LocalDeployment implements AutoCloseable {
     }
 
     /**
-     * The living nodes that own slots now, the owner of the lowest slot first; without a cluster the one primary. Of
-     * several that claim a slot the one with the highest epoch owns it, so one that was deposed and does not know it yet
-     * does not count. Of a node that lives and does not answer the others tell what it owns.
+     * The living nodes that own slots now, the owner of the lowest slot first; without a cluster the one primary. If several nodes
+     * claim a slot, the highest epoch wins, so a replaced primary that does not know it yet does not count. For a living node that
+     * does not answer, the other nodes report what it owns.
      */
     public List<LocalServer> primaries() {
         return plan.isCluster() ? cluster.primaries() : List.of(primary());
@@ -279,7 +279,7 @@ public final class LocalDeployment implements AutoCloseable {
     /**
      * The owner of a slot; without a cluster the one primary.
      *
-     * @throws LocalRedisException when nobody owns the slot, or its owner is dead and not replaced yet
+     * @throws LocalRedisException when no node owns the slot, or its owner is dead and not replaced yet
      */
     public LocalServer primary(int slot) {
         Objects.checkIndex(slot, Cluster.SLOTS);
@@ -294,14 +294,14 @@ public final class LocalDeployment implements AutoCloseable {
         return owner;
     }
 
-    /** The data nodes that say now that they are replicas. */
+    /** The data nodes that currently report that they are replicas. */
     public List<LocalServer> replicas() {
         return dataNodes.stream()
                 .filter(s -> s.isAlive() && "slave".equals(s.info("replication").get("role")))
                 .toList();
     }
 
-    /** The data nodes that say now that they are replicas of this one. */
+    /** The data nodes that currently report that they are replicas of this one. */
     public List<LocalServer> replicas(LocalServer primary) {
         String port = String.valueOf(primary.port());
         return dataNodes.stream()
@@ -371,9 +371,9 @@ public final class LocalDeployment implements AutoCloseable {
     }
 
     /**
-     * Starts one more shard of a cluster: a primary that owns no slots yet, with as many replicas as the plan gives each.
-     * Returns its primary when its replicas are in sync and every node that answers knows them all;
-     * {@link #primaries} has it as soon as {@link #moveSlots slots were moved} to it.
+     * Starts one more shard of a cluster: a primary that owns no slots yet, with as many replicas as the plan gives each. Returns its
+     * primary when its replicas are in sync and every node that answers knows them all; {@link #primaries} lists it as soon as
+     * {@link #moveSlots slots were moved} to it.
      *
      * @throws IllegalStateException when this is not a cluster
      */
@@ -409,7 +409,7 @@ public final class LocalDeployment implements AutoCloseable {
         mustBeCluster();
         mustBeOurs(from);
         mustBeOurs(to);
-        // The source stands still while it waits for the target: not so long that the others call it failing.
+        // The source blocks while it waits for the target. It must not block until the others mark it as failing.
         return new SlotMove(cluster, from, to, slots, plan.nodeTimeout.dividedBy(2));
     }
 
@@ -419,9 +419,9 @@ public final class LocalDeployment implements AutoCloseable {
     }
 
     /**
-     * Kills a replica, and makes the Sentinels forget it and every other replica that is gone. In a cluster every living
-     * node forgets it; one that is dead now would remember it when it comes back. There a primary can be removed too that
-     * owns no slots and has no replicas.
+     * Kills a replica, and makes the Sentinels forget it and every other replica that is gone. In a cluster every living node forgets
+     * it; one that is dead now would remember it when it comes back. A cluster's primary can be removed too, if it has no slots
+     * and no replicas.
      *
      * @throws IllegalArgumentException when it is not a data node of this deployment, or is the primary
      */
@@ -458,7 +458,7 @@ public final class LocalDeployment implements AutoCloseable {
     }
 
     /**
-     * The link between two servers, whoever opened its connections.
+     * The link between two servers, whichever of them opened its connections.
      *
      * @throws IllegalStateException when the deployment was not started with {@link LocalRedis#links}
      */
@@ -470,8 +470,7 @@ public final class LocalDeployment implements AutoCloseable {
     }
 
     /**
-     * The links between these servers and all others of the deployment: cut, they are a partition, of which the application
-     * reaches both sides.
+     * The links between these servers and all other servers. Cutting them makes a partition, and the application reaches both sides.
      *
      * @throws IllegalStateException when the deployment was not started with {@link LocalRedis#links}
      */
@@ -483,7 +482,7 @@ public final class LocalDeployment implements AutoCloseable {
     }
 
     /**
-     * The link between the application (whoever is not a server of this deployment) and a server.
+     * The link between the application (any caller that is not a server of this deployment) and a server.
      *
      * @throws IllegalStateException when the deployment was not started with {@link LocalRedis#links}
      */
@@ -491,12 +490,12 @@ public final class LocalDeployment implements AutoCloseable {
         return foundry.network().link(Network.APPLICATION, server.name());
     }
 
-    /** Where each server has a folder of its name with its configuration, data and log. */
+    /** The directory in which each server has a folder of its name, with its configuration, data and log. */
     public Path directory() {
         return folder;
     }
 
-    /** What runs, such as "Redis 7.0.15". */
+    /** The server's product and version, such as "Redis 7.0.15". */
     public String serverVersion() {
         return foundry.binary().version();
     }

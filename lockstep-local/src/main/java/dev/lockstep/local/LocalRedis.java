@@ -10,7 +10,7 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A plan of a deployment: what to start. {@link #start} makes it real.
+ * A plan of a deployment, which {@link #start} starts.
  *
  * <pre>{@code
  * try (LocalDeployment redis = LocalRedis.sentinel().password("secret").start()) {
@@ -65,7 +65,7 @@ public final class LocalRedis {
     @Nullable
     String sentinelPassword;
 
-    /** Whose Sentinels watch this deployment too; null when it has its own, or none. */
+    /** The deployment whose Sentinels also watch this one; null if this one has its own Sentinels, or none. */
     @Nullable
     LocalDeployment host;
 
@@ -85,12 +85,12 @@ public final class LocalRedis {
     boolean tls;
     List<String> config = new ArrayList<>();
 
-    /** By the names of the servers. */
+    /** The earlier port of each server, by its name. */
     final Map<String, Integer> portsBefore = new HashMap<>();
 
     private LocalRedis() {}
 
-    /** One server; with {@link #replicas(int)} one primary and replicas that nobody promotes. */
+    /** One server; with {@link #replicas(int)} one primary and replicas that are never promoted. */
     public static LocalRedis standalone() {
         return new LocalRedis();
     }
@@ -101,10 +101,10 @@ public final class LocalRedis {
     }
 
     /**
-     * A Redis Cluster of 3 shards, each of one primary and 1 replica, which share the slots evenly. Beside the names in
-     * this plan two settings decide what it survives, and {@link #config} can replace them: replicas stay with their shard ({@code cluster-allow-replica-migration no}), so that a shard is what it was started
-     * as; and a replica that has been without its primary for longer than 10 s and 10 times the node timeout, or that
-     * never had a copy, does not stand for election ({@code cluster-replica-validity-factor 10}, the servers' default).
+     * A Redis Cluster of 3 shards, each of one primary and 1 replica, which share the slots evenly. Two more settings decide what it
+     * survives, and {@link #config} can replace them. Replicas stay with their shard ({@code cluster-allow-replica-migration no}). A
+     * replica does not stand for election if it never had a copy, or has been without its primary for longer than 10 s plus 10 times
+     * the node timeout ({@code cluster-replica-validity-factor 10}, the servers' default).
      */
     public static LocalRedis cluster() {
         LocalRedis plan = new LocalRedis().replicas(1);
@@ -112,7 +112,7 @@ public final class LocalRedis {
         return plan;
     }
 
-    /** How many shards the cluster has, each with a primary of its own; with 1 or 2 of them nobody can be elected. */
+    /** How many shards the cluster has, each with a primary of its own; with 1 or 2 shards, no replica can be elected. */
     public LocalRedis shards(int count) {
         if (!isCluster()) {
             throw new IllegalArgumentException("Only a cluster has shards: begin the plan with LocalRedis.cluster()");
@@ -121,7 +121,7 @@ public final class LocalRedis {
         return this;
     }
 
-    /** How many copies each primary has, from 0. */
+    /** How many replicas each primary has, from 0. */
     public LocalRedis replicas(int count) {
         replicas = within(0, 100, count, "replicas");
         return this;
@@ -140,10 +140,9 @@ public final class LocalRedis {
     }
 
     /**
-     * Lets the Sentinels of a deployment that runs watch this one too, as in production, where the same three watch many
-     * primaries. This plan needs a {@link #primaryName} of its own; what concerns the Sentinels themselves (how many, their
-     * port, password, {@link #quickDemotion}) is that deployment's to say, and {@link #tls} is the same for both. Close this
-     * one first.
+     * Lets the Sentinels of a running deployment watch this one too, as in production, where the same three watch many primaries. This
+     * plan needs its own {@link #primaryName}. The other deployment decides the Sentinels' number, port, password and
+     * {@link #quickDemotion}, and {@link #tls} must be the same for both. Close this deployment first.
      *
      * <pre>{@code
      * LocalDeployment orders = LocalRedis.sentinel().primaryName("orders").start();
@@ -175,10 +174,10 @@ public final class LocalRedis {
     }
 
     /**
-     * The user as whom everybody calls the data nodes, instead of the default user: the deployment itself, replicas,
-     * Sentinels, and clients that take {@link LocalDeployment#uri}. It may do everything, unless a line of {@link #config}
-     * or an {@code aclfile} defines it. So the default user can be off, as production often has it:
-     * {@code user("app", "secret").config("user", "default off")}.
+     * The user that replaces the default user for all callers of the data nodes: the deployment itself, replicas, Sentinels, and
+     * clients that take {@link LocalDeployment#uri}. It may do everything, unless a line of {@link #config} or an {@code aclfile}
+     * defines it. So the default user can be off, as production often
+     * has it: {@code user("app", "secret").config("user", "default off")}.
      */
     public LocalRedis user(String name, String secret) {
         user = new Login(checked("user name", name), checked("password", secret));
@@ -198,35 +197,35 @@ public final class LocalRedis {
     }
 
     /**
-     * The port of the first Sentinel, of the first node of a cluster, or of the standalone server; further Sentinels, or
-     * nodes of the cluster, take the following ports. Data nodes beside Sentinels take free ports, and so do the bus of a
-     * cluster, and everything when no port is set, or 0.
+     * The port of the first Sentinel, of the first node of a cluster, or of the standalone server; further Sentinels, or nodes of the
+     * cluster, take the following ports. Data nodes beside Sentinels take free ports, and so does the cluster bus. If no port is set,
+     * or 0, all servers do.
      */
     public LocalRedis port(int first) {
         port = within(0, 65_535, first, "port");
         return this;
     }
 
-    /** The redis-server or valkey-server to run, instead of the one that comes along. */
+    /** The redis-server or valkey-server to run, instead of the bundled one. */
     public LocalRedis serverBin(Path file) {
         serverBin = file;
         return this;
     }
 
-    /** The redis-server that comes along, also where {@code -Dlockstep.server-bin} names another one. */
+    /** Uses the bundled redis-server, even if {@code -Dlockstep.server-bin} names another one. */
     public LocalRedis embeddedServer() {
         return serverBin(ServerBinary.embedded());
     }
 
-    /** An empty or new folder for data, configuration and logs, which is kept; otherwise they go when it closes. */
+    /** An empty or new folder for data, configuration and logs, which is kept. Without it, closing the deployment deletes them. */
     public LocalRedis dir(Path folder) {
         dir = folder;
         return this;
     }
 
     /**
-     * How long a Sentinel waits for an answer before it calls a node down; 1.5 s if not set. After a failover it connects to the
-     * new primary up to 1 s later: with as little as that, it may call that one down at once, and depose it.
+     * How long a Sentinel waits for a reply before it marks a node as down; 1.5 s if not set. After a failover, a Sentinel may take 1
+     * s to connect to the new primary. With a value that low, it may mark the new primary as down at once, and replace it.
      */
     public LocalRedis downAfter(Duration time) {
         downAfter = time;
@@ -240,8 +239,8 @@ public final class LocalRedis {
     }
 
     /**
-     * How long a node of a cluster waits for an answer of another one before it calls it failing; 1 s if not set. A
-     * replica takes over about 1 to 2 s later.
+     * How long a node of a cluster waits for an answer of another one before it marks that node as failing; 1 s if not set. A replica
+     * takes over about 1 to 2 s later.
      */
     public LocalRedis nodeTimeout(Duration time) {
         if (time.toMillis() < 1) {
@@ -251,7 +250,7 @@ public final class LocalRedis {
         return this;
     }
 
-    /** Whether a cluster refuses every key while one slot has no owner that lives; it does if not set. */
+    /** Whether a cluster refuses every key while one slot has no living owner; it does if not set. */
     public LocalRedis fullCoverage(boolean required) {
         fullCoverage = required;
         return this;
@@ -298,8 +297,8 @@ public final class LocalRedis {
     }
 
     /**
-     * Starts the servers. Returns when the replicas are in sync, and every Sentinel sees all of it, or every node of a
-     * cluster sees all others and calls the cluster whole.
+     * Starts the servers. Returns when the replicas are in sync, and every Sentinel sees all of it, or every node of a cluster sees
+     * all others and reports the cluster as healthy.
      *
      * @throws LocalRedisException when no server binary is found, a port is in use, a server ends while it starts, or the
      *     deployment is not complete in time; nothing is left running then
@@ -318,7 +317,7 @@ public final class LocalRedis {
         return plan.startOnce();
     }
 
-    /** What concerns the Sentinels is as their own deployment has it. */
+    /** Takes the Sentinels' settings from the deployment that runs them. */
     private void takeSentinelsOf(LocalDeployment other) {
         LocalRedis theirs = other.plan();
         if (tls != theirs.tls) {
@@ -365,7 +364,7 @@ public final class LocalRedis {
         return shards > 0;
     }
 
-    /** As whom the data nodes are called; null when they ask nobody. */
+    /** The login for the data nodes; null if they require none. */
     @Nullable
     Login login() {
         if (user != null) {
@@ -374,7 +373,7 @@ public final class LocalRedis {
         return password == null ? null : new Login(null, password);
     }
 
-    /** As whom the Sentinels are called; null when they ask nobody. */
+    /** The login for the Sentinels; null if they require none. */
     @Nullable
     Login sentinelLogin() {
         return sentinelPassword == null ? null : new Login(null, sentinelPassword);

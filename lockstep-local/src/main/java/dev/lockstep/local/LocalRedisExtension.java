@@ -17,20 +17,19 @@ import org.junit.jupiter.api.extension.ParameterResolver;
  * A JUnit extension (5 and 6) that runs a deployment for the tests of a class.
  *
  * <pre>{@code
+ *
  * @RegisterExtension
  * static final LocalRedisExtension redis = LocalRedisExtension.running(LocalRedis.sentinel().password("secret"));
- *
  * @Test
  * void survivesAFailover(LocalDeployment deployment) { … }
  * }</pre>
+ * <p>A static field starts it before all tests of a class and stops it after them; {@link #freshForEachTest} (or a field that is not
+ * static) gives each test its own, {@link #forTheWholeRun} all classes one. With {@code @ExtendWith(LocalRedisExtension.class)} it is
+ * one standalone server. When a test fails, the ends of the servers' logs are attached to its exception as a suppressed one. Tests may
+ * run in parallel.
  *
- * <p>A static field starts it before all tests of a class and stops it after them; {@link #freshForEachTest} (or a field that
- * is not static) gives each test its own, {@link #forTheWholeRun} all classes one. With
- * {@code @ExtendWith(LocalRedisExtension.class)} it is one standalone server. When a test fails, the ends of the servers' logs
- * hang on its exception as a suppressed one. Tests may run in parallel.
- *
- * <p>If the static field is in a base class, each subclass gets new and empty servers. They listen on the ports of those
- * before, as far as these are still free, so that whoever keeps connections from class to class, as Spring does, finds them.
+ * <p>If the static field is in a base class, each subclass gets new and empty servers. They reuse the earlier ports where those are
+ * still free, so that a framework that keeps connections from class to class, as Spring does, finds them.
  */
 public final class LocalRedisExtension
         implements BeforeAllCallback, AfterAllCallback, BeforeEachCallback, AfterEachCallback, ParameterResolver {
@@ -44,7 +43,7 @@ public final class LocalRedisExtension
     private Map<String, Integer> ports = Map.of();
     private @Nullable LocalDeployment deployment;
 
-    /** Those of {@link #freshForEachTest}, by the test: several may run at the same time. */
+    /** The deployments of {@link #freshForEachTest}, by test. Several may run at the same time. */
     private final Map<String, Own> own = new ConcurrentHashMap<>();
 
     private record Own(LocalDeployment deployment, Thread thread) {}
@@ -85,10 +84,10 @@ public final class LocalRedisExtension
     }
 
     /**
-     * Keeps one deployment for all classes that share this extension: for a static field of a base class whose subclasses
-     * share connections too, as tests with Spring do, which keeps an application context, and the port in it, from one class
-     * to the next. It starts when it is first asked for, and ends with the JVM, however that ends: frameworks keep their
-     * contexts that long, and build tools may start JUnit several times in one JVM.
+     * Keeps one deployment for all classes that share this extension. Use it for a static field of a base class whose subclasses also
+     * share connections: Spring, for example, keeps an application context and its port from one class to the next. The deployment
+     * starts on first use and ends with the JVM, however that ends. Frameworks keep their contexts that long, and build tools may
+     * start JUnit several times in one JVM.
      */
     public LocalRedisExtension forTheWholeRun() {
         lasting = true;
@@ -149,7 +148,7 @@ public final class LocalRedisExtension
 
     @Override
     public synchronized void beforeAll(ExtensionContext context) {
-        classesInside++; // a nested class comes here too
+        classesInside++; // JUnit also calls this for a nested class
         if (isLasting()) {
             deployment();
         } else if (!fresh && deployment == null) {

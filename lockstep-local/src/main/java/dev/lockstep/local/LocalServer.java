@@ -20,8 +20,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * One server of a deployment, a data node or a Sentinel, through all its lives: it keeps its name, port and folder when
- * its process is killed and started again.
+ * One data node or Sentinel of a deployment. It keeps its name, port and folder when its process is killed and started again.
  *
  * <p>Thread-safe. Faults of one server happen one after another.
  */
@@ -30,7 +29,7 @@ public final class LocalServer {
     private static final Duration COMMAND_BOUND = Duration.ofSeconds(5);
     private static final Duration PROBE_BOUND = Duration.ofMillis(500);
     private static final int LAST_WORDS = 20;
-    /** Answers to PING that stay as they are however long one waits. */
+    /** Replies to PING that waiting will not change. */
     private static final Pattern REFUSAL = Pattern.compile("(NOAUTH|WRONGPASS|NOPERM|ERR AUTH)\\b.*", Pattern.DOTALL);
 
     private final ServerSpec spec;
@@ -52,12 +51,12 @@ public final class LocalServer {
         return spec.name();
     }
 
-    /** The address that clients and other servers are told. */
+    /** The address that is announced to clients and other servers. */
     public String host() {
         return "127.0.0.1";
     }
 
-    /** The port that clients and other servers are told. */
+    /** The port that is announced to clients and other servers. */
     public int port() {
         return spec.ports().told();
     }
@@ -139,7 +138,7 @@ public final class LocalServer {
         proxies.forEach(NodeProxy::shut);
     }
 
-    /** A server that nobody killed here has ended: a fault like any other, but one to be told of. */
+    /** Logs a server that has ended without being killed by this class. Otherwise that is a fault like any other. */
     private synchronized void ended(ServerProcess which) {
         if (which == process && which.pid() != killedPid) {
             stopListening();
@@ -155,7 +154,7 @@ public final class LocalServer {
         }
     }
 
-    /** Ends the process with SIGKILL. Returns when it is dead; nothing happens when it is already. */
+    /** Ends the process with SIGKILL. Returns when it is dead; does nothing if it is already dead. */
     public synchronized void kill() {
         ServerProcess running = process();
         killedPid = running.pid();
@@ -164,7 +163,7 @@ public final class LocalServer {
     }
 
     /**
-     * Freezes the process with SIGSTOP: connections stay open, and nobody answers.
+     * Freezes the process with SIGSTOP: connections stay open, but get no replies.
      *
      * @throws LocalRedisException when the process is dead
      */
@@ -191,9 +190,9 @@ public final class LocalServer {
     }
 
     /**
-     * Starts the server again without its data, after killing it if it is alive. A data node keeps its configuration
-     * (whom it follows), and a node of a cluster its identity, slots and knowledge of the others too ({@code nodes.conf}),
-     * as when only the volume with the data is lost; a Sentinel forgets all it learnt.
+     * Starts the server again without its data, after killing it if it is alive. A data node keeps its configuration (which primary it
+     * follows), and a node of a cluster its identity, slots and knowledge of the others too ({@code nodes.conf}), as when only the
+     * volume with the data is lost; a Sentinel forgets all it learnt.
      */
     public synchronized void restartEmpty() {
         kill();
@@ -210,10 +209,10 @@ public final class LocalServer {
     }
 
     /**
-     * Starts a data node again without the last of what it had written to its AOF, after killing it if it is alive: as when the
-     * machine goes down, and what was written had not reached the disk.
+     * Restarts a data node without the end of its AOF, after killing it if it is alive. This simulates a machine that goes down before
+     * its last writes reach the disk.
      *
-     * @param bytes how much of it is gone; if there is less since the AOF was last rewritten, all that
+     * @param bytes how much of the AOF is lost; at most what was written since its last rewrite
      * @throws LocalRedisException when it has no AOF
      */
     public synchronized void restartWithout(long bytes) {
@@ -244,7 +243,7 @@ public final class LocalServer {
         }
     }
 
-    /** The last lines that the server wrote to its log, through all its lives. */
+    /** The last lines that the server wrote to its log, across all restarts. */
     public String logTail(int lines) {
         try {
             // A server's log may hold bytes of any encoding.
@@ -256,8 +255,8 @@ public final class LocalServer {
     }
 
     /**
-     * Sends one command on a connection of its own, past any link and its faults. (So WAIT here waits for nothing: the
-     * connection has written nothing.)
+     * Sends one command on a connection of its own, bypassing any link and its faults. (So WAIT here waits for nothing: the connection
+     * has written nothing.)
      *
      * @return a String, a Long, a List of these, or null
      * @throws LocalRedisException when the server answers with an error, or not within 5 s
@@ -279,8 +278,8 @@ public final class LocalServer {
     }
 
     /**
-     * How often it has executed a command, with all its subcommands, since it started or was told CONFIG RESETSTAT. So a test
-     * can show that a cache spares the server questions.
+     * How often the server has executed a command, with all its subcommands, since its start or the last CONFIG RESETSTAT. A test can
+     * use this to show that a cache saves requests.
      *
      * @param command its name, such as GET
      */

@@ -4,7 +4,7 @@ import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /**
- * As whom somebody calls a server.
+ * The user and password for a server.
  *
  * @param user null for the default user
  */

@@ -8,11 +8,10 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 
 /**
- * The proxies before the servers of one deployment, and the links between everybody.
+ * The proxies in front of one deployment's servers, and the links between all parties.
  *
- * <p>A proxy can hold the bytes between two servers only if it knows who calls. So every server opens its connections
- * from a loopback address of its own, 127.0.x.y; whoever calls from another address is the application. Linux only:
- * elsewhere the system has just 127.0.0.1.
+ * <p>A proxy can hold the bytes between two servers only if it can identify the caller. So every server connects from its own loopback
+ * address, 127.0.x.y, and any other address is the application. This works only on Linux: other systems have just 127.0.0.1.
  */
 final class Network implements AutoCloseable {
     static final String APPLICATION = "app";
@@ -29,7 +28,7 @@ final class Network implements AutoCloseable {
         return address;
     }
 
-    /** A proxy before one port of a server; its thread is named after the port's purpose. */
+    /** A proxy in front of one port of a server. Its thread is named after the port's purpose. */
     NodeProxy proxy(String thread, String server, int port, int target) {
         try {
             NodeProxy proxy = new NodeProxy(thread, port, target, caller -> linkOf(server, caller));

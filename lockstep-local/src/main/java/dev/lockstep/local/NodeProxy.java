@@ -21,7 +21,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Stands before one server and carries bytes between it and its callers.
+ * A proxy in front of one server, which carries bytes between the server and its callers.
  *
  * <p>It behaves like the server's own address: while the server is dead it does not listen, and the end of a connection
  * passes through; while the server is frozen it accepts and fills up. One thread does all the work; other threads only
@@ -55,7 +55,6 @@ final class NodeProxy implements AutoCloseable {
         thread.start();
     }
 
-    /** Starts to listen. */
     void open() throws IOException {
         ServerSocketChannel opened = ServerSocketChannel.open();
         opened.bind(PortLease.loopback(port), BACKLOG);
@@ -69,7 +68,7 @@ final class NodeProxy implements AutoCloseable {
         }
     }
 
-    /** Stops to listen: new callers are refused. Open connections end when their server or caller does. */
+    /** Stops listening, so new callers are refused. Open connections end when their server or caller does. */
     void shut() {
         try {
             inLoop(this::closeListener);

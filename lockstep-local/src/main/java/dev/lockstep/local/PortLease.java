@@ -11,14 +11,13 @@ import java.util.concurrent.ThreadLocalRandom;
 /**
  * A port of 127.0.0.1 that stays ours while its server is down.
  *
- * <p>A killed node must be able to come back on its port, and until then nobody else may answer there: a Sentinel of
- * this deployment would take a stranger for its node. So on Linux a socket that is bound but never listens stays on the
- * port. It refuses callers, it lets a server that sets SO_REUSEADDR (as redis-server does) listen beside it, and it makes
- * the port look taken to every other search for a free one. Free ports are taken from below the range from which
- * operating systems pick the ports of outgoing connections.
+ * <p>A killed node must be able to come back on its port, and until then no other server may answer there: a Sentinel would mistake
+ * that server for its node. So on Linux a socket that is bound but never listens stays on the port. It refuses callers, it lets a
+ * server that sets SO_REUSEADDR (as redis-server does) listen beside it, and it makes the port look taken to every other search for a
+ * free one. Free ports are taken from below the range from which operating systems pick the ports of outgoing connections.
  */
 final class PortLease implements AutoCloseable {
-    /** How far above its port a node of a cluster listens to the others, if it cannot be told where. */
+    /** The offset of a cluster node's bus port from its data port, on servers that cannot configure the bus port. */
     static final int TO_BUS = 10_000;
 
     private static final int LOWEST = 16_384;
@@ -108,7 +107,7 @@ final class PortLease implements AutoCloseable {
             throw e;
         }
         if (!LINUX) {
-            holder.close(); // elsewhere nobody could listen beside it
+            holder.close(); // on other systems, a server could not listen beside it
         }
         return new PortLease(port, holder);
     }

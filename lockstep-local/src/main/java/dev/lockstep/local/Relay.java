@@ -83,7 +83,7 @@ final class Relay {
             server.interestOps(replies.readInterest(repliesHeld) | requests.writeInterest(requestsHeld));
             return due;
         } catch (IOException e) {
-            abort(); // one side is gone, so the other one is told
+            abort(); // one side is gone, so reset the other
             return Long.MAX_VALUE;
         }
     }

@@ -8,7 +8,7 @@ import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.jspecify.annotations.Nullable;
 
-/** What the Sentinels of a deployment see, and how they are made to look again. */
+/** Reads what the Sentinels of a deployment see, and makes them refresh it. */
 final class Sentinels {
     /** Makes a Sentinel demote an old primary in about 2 s instead of 11 s; lost when it restarts. */
     static final List<String> HURRY = debug(500, 200);
@@ -27,7 +27,7 @@ final class Sentinels {
         this.servers = servers;
     }
 
-    /** What a Sentinel is told of a primary beside where it is: in its file, or by SENTINEL SET. */
+    /** A Sentinel's settings for a primary, other than its address. They go into its file, or into SENTINEL SET. */
     static Map<String, String> settings(LocalRedis plan) {
         Map<String, String> settings = new LinkedHashMap<>();
         Login login = plan.login();
@@ -61,7 +61,7 @@ final class Sentinels {
         }
     }
 
-    /** Takes back {@link #watch}, where somebody still listens. */
+    /** Undoes {@link #watch} on the Sentinels that still answer. */
     void leave() {
         for (LocalServer sentinel : told) {
             ask(sentinel, "REMOVE");
@@ -128,7 +128,7 @@ final class Sentinels {
                         .allMatch(r -> "slave".equals(r.get("flags")) && "ok".equals(r.get("master-link-status")));
     }
 
-    /** The port of the primary by the word of the Sentinel with the newest configuration; 0 when none answers. */
+    /** The port of the primary according to the Sentinel with the newest configuration; 0 when none answers. */
     int primaryPort() {
         long newest = -1;
         int port = 0;

@@ -20,7 +20,7 @@ import org.slf4j.LoggerFactory;
 /**
  * The redis-server or valkey-server that is run.
  *
- * @param version what it says of itself, such as "Redis 7.0.15"
+ * @param version the version that it reports, such as "Redis 7.0.15"
  */
 record ServerBinary(Path path, String version) {
     static final String PROPERTY = "lockstep.server-bin";
@@ -106,7 +106,7 @@ record ServerBinary(Path path, String version) {
         return new ServerBinary(path.toAbsolutePath(), version.group(1) + " " + version.group(2));
     }
 
-    /** The file's mode is to blame only where it says so. */
+    /** Blames the file's mode only if the mode lacks the execute permission. */
     private static String whyItCannotBeRun(Path path) {
         try {
             if (PosixFilePermissions.toString(Files.getPosixFilePermissions(path))
@@ -120,7 +120,7 @@ record ServerBinary(Path path, String version) {
         return " is not executable. Try: chmod +x " + path;
     }
 
-    /** Whether it lacks what lets a server be placed freely: a port for the bus, an address to call from. */
+    /** Whether the server is older than 7.0, and so cannot configure its bus port or its source address. */
     boolean isBefore7() {
         return version.matches("Redis [0-6]\\..*");
     }

@@ -16,9 +16,9 @@ import java.util.concurrent.TimeUnit;
 /**
  * One server process from its start to its end.
  *
- * <p>It starts as a shell that waits for a word on its input before it becomes the server. The word comes when the
- * guardian knows the process id; if the JVM dies before, end-of-file comes instead, and the shell goes away. The shell also
- * sets the file mode mask, because redis-server rewrites its configuration file, passwords included, with mode 0644.
+ * <p>It starts as a shell that waits for a line on its input before it becomes the server. The JVM sends that line when the guardian
+ * knows the process id; if the JVM dies before, end-of-file comes instead, and the shell goes away. The shell also sets the file mode
+ * mask, because redis-server rewrites its configuration file, passwords included, with mode 0644.
  */
 final class ServerProcess {
     private static final String GATE = "umask 077; read -r word || exit 1; exec \"$@\" </dev/null";
@@ -92,7 +92,7 @@ final class ServerProcess {
         guardian.forget(pid());
     }
 
-    /** SIGSTOP; returns when the process stands still. */
+    /** SIGSTOP; returns when the process has stopped. */
     void stop() {
         signal("STOP");
         Path stat = Path.of("/proc", Long.toString(pid()), "stat");

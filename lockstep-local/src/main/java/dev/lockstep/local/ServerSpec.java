@@ -5,7 +5,7 @@ import java.util.ArrayList;
 import java.util.List;
 
 /**
- * What one server is, whether its process runs or not.
+ * The description of one server, whether its process runs or not.
  *
  * @param endpoint where the process itself listens
  * @param afterStart commands for settings that the server does not keep in its file
@@ -21,7 +21,7 @@ record ServerSpec(String name, Ports ports, Endpoint endpoint, Path folder, Conf
         return folder.resolve(sentinel() ? "sentinel.conf" : "redis.conf");
     }
 
-    /** What a node of a cluster knows of the cluster and of itself. */
+    /** The file in which a cluster node stores its view of the cluster and of itself. */
     Path clusterFile() {
         return folder.resolve(CLUSTER_FILE);
     }

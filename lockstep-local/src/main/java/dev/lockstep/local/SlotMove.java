@@ -12,19 +12,18 @@ import java.util.concurrent.locks.LockSupport;
 /**
  * The move of slots from one primary of a cluster to another, key by key under load, as redis-cli reshards.
  *
- * <p>A slot on its way is importing at its target and migrating at its source: the source answers for keys that it still
- * has and sends callers to the target for others ({@code ASK}). When its last key has gone, the target is told that it
- * owns the slot, then the source, then every other primary that answers; the bus tells the rest.
+ * <p>A moving slot is importing at its target and migrating at its source. The source answers for the keys that it still has, and
+ * redirects callers to the target for other keys ({@code ASK}). After the last key, the move assigns the slot on the target, then on
+ * the source, then on every other primary that answers. The cluster bus informs the remaining nodes.
  *
- * <p>A move that failed, or was stopped, leaves one slot half moved at most. The same slots between the same two shards
- * moved again (by the primaries that these have then) complete it: what has arrived is passed over, and a slot that is
- * half moved goes on. Until then the target of a slot that is half moved refuses every key if its source was replaced
- * meanwhile and the cluster demands full coverage: it does not hear of the new owner. If a failover brought a key back to
- * its source, the source's copy wins, since it is the one that callers see. What Redis itself loses when nodes die during a
- * move, is lost here too. A target that died with slots of which its replica had not heard comes back as a primary of its
- * own for these: move them from there.
+ * <p>A move that failed or was stopped leaves at most one slot half moved. To complete it, move the same slots between the current
+ * primaries of the same two shards: finished slots are skipped, and the half-moved slot continues. Until then, the target refuses
+ * every key if the source was replaced and the cluster demands full coverage, because it does not learn of the new owner. If a
+ * failover brought a key back to its source, the source's copy wins, since callers see that one. Whatever Redis itself loses when
+ * nodes die during a move is lost here too. A target that died before its replica heard of new slots comes back as a separate primary
+ * of those slots: move them from there.
  *
- * <p>One thread runs it; {@link #stop} and {@link #moved} may be called by any.
+ * <p>One thread runs the move. Any thread may call {@link #stop} and {@link #moved}.
  */
 public final class SlotMove {
     private static final Duration SERVICE_BOUND = Duration.ofSeconds(5);
@@ -53,7 +52,7 @@ public final class SlotMove {
         this.migrateTimeout = migrateTimeout;
     }
 
-    /** How many keys go at a time, during which the source answers nobody; 10 if not set. */
+    /** How many keys move at a time, during which the source answers no caller; 10 if not set. */
     public SlotMove keysPerStep(int count) {
         if (count < 1) {
             throw new IllegalArgumentException("At least 1 key goes at a time; got " + count);
@@ -62,7 +61,7 @@ public final class SlotMove {
         return this;
     }
 
-    /** Ends the move after the slot that is on its way now, for good. */
+    /** Ends the move for good, after the current slot. */
     public void stop() {
         stopped = true;
     }
@@ -112,8 +111,8 @@ public final class SlotMove {
     }
 
     /**
-     * A node that imports a slot lets the bus tell it nothing about that slot. When its source has been replaced, it goes
-     * on to believe in a dead owner, and calls the cluster down, until somebody tells it.
+     * A node that imports a slot ignores the cluster bus for that slot. If the source has been replaced, the node still assigns the
+     * slot to the dead owner, and reports the cluster as down, until a command names the new owner.
      */
     private void nameNewSource() {
         Map<LocalServer, List<ClusterNode>> views = cluster.views();
@@ -126,7 +125,7 @@ public final class SlotMove {
         }
     }
 
-    /** The target refuses a primary of whose promotion the bus has not told it yet. */
+    /** Retries, because the target refuses a new primary until it learns of the promotion over the cluster bus. */
     private void nameNewSource(int slot) {
         Deadline deadline = Deadline.in(SERVICE_BOUND);
         while (true) {
@@ -197,15 +196,15 @@ public final class SlotMove {
             if (last) {
                 awaitHeard(slot);
             }
-            // These take as long as a file takes to be written: meanwhile the target can begin with the next slot.
+            // Each of these waits for a file write. Meanwhile the target can begin the next slot.
             source.send(slot, handOver);
             others.removeIf(other -> !other.hears(slot, handOver));
         }
 
         /**
-         * A node that hears the source let go of a slot before it hears the target claim it, notes that nobody claims it;
-         * Redis 7.0 forgets that note only when the target claims still another slot. If it is promoted with the note of
-         * the last slot, it gives that slot away to the first who claims it: its returning predecessor.
+         * A node that hears the source release a slot before it hears the target claim it marks the slot as unclaimed. Redis 7.0
+         * clears that mark only when the target claims another slot. If the node is promoted with the last slot still marked, it gives
+         * that slot to the first claimant, which is its returning predecessor.
          */
         private void awaitHeard(int slot) {
             Deadline deadline = Deadline.in(SERVICE_BOUND);
@@ -214,7 +213,7 @@ public final class SlotMove {
             }
         }
 
-        /** Waits for what was only sent. */
+        /** Waits for the replies that are still outstanding. */
         void settle() {
             source.settle();
             others.removeIf(other -> !other.isSettled());
@@ -236,7 +235,7 @@ public final class SlotMove {
             }
         }
 
-        /** A cluster whose nodes have not heard each other for a moment, on a busy machine perhaps, is soon up again. */
+        /** Retries on CLUSTERDOWN, because a cluster whose nodes briefly lost contact, as on a busy machine, is soon up again. */
         private void migrate(int slot, String... command) {
             Deadline deadline = Deadline.in(SERVICE_BOUND);
             while (true) {

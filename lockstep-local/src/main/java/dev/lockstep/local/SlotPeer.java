@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** A node that takes part in a move of slots: a connection to it, past any link, and what it was told and has not answered. */
+/** A node that takes part in a slot move: a connection that bypasses the proxies, and the commands that await a reply. */
 final class SlotPeer implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(SlotPeer.class);
     private static final Duration COMMAND_BOUND = Duration.ofSeconds(5);
@@ -67,7 +67,7 @@ final class SlotPeer implements AutoCloseable {
         }
     }
 
-    /** Whether it can be told; the bus tells it anyway. */
+    /** Returns whether the command could be sent. If not, the node learns of the change over the cluster bus. */
     boolean hears(int slot, String... command) {
         return succeeds(() -> {
             settle();
@@ -106,7 +106,7 @@ final class SlotPeer implements AutoCloseable {
         }
     }
 
-    /** Never the arguments of MIGRATE: a password is among them. */
+    /** Leaves out the arguments of MIGRATE, because they include a password. */
     private static String words(String... command) {
         return command[0].equals("CLUSTER") ? String.join(" ", command) : command[0];
     }

@@ -35,7 +35,7 @@ class LinksIT {
         callers.shutdownNow();
     }
 
-    /** As the application connects: by the port it is told. */
+    /** Connects as the application does, through the announced port. */
     private RespConnection connect(LocalServer server) throws IOException {
         RespConnection connection = new Endpoint(server.port(), null, null).connect(BOUND);
         open.add(connection);
