@@ -3,7 +3,7 @@ package dev.lockstep.bench;
 import java.util.List;
 import java.util.Locale;
 
-/** A drawing of sheets: for each load a bar of each contender, as long as it was fast. An SVG document. */
+/** An SVG bar chart of result tables: for each load, one bar per contender, whose length shows its speed. */
 final class BarPicture {
 
     private static final int WIDTH = 860;
@@ -17,24 +17,24 @@ final class BarPicture {
     private final StringBuilder body = new StringBuilder();
     private int y = 30;
 
-    BarPicture(String setting, List<Sheet> sheets) {
+    BarPicture(String setting, List<ResultTable> tables) {
         text(16, y, "small", setting);
-        for (Sheet sheet : sheets) {
-            draw(sheet);
+        for (ResultTable table : tables) {
+            draw(table);
         }
     }
 
-    private void draw(Sheet sheet) {
+    private void draw(ResultTable table) {
         y += HEAD;
-        text(16, y, "head", sheet.load());
-        double most = sheet.rounds().keySet().stream()
-                .mapToDouble(contender -> sheet.median(contender, 0))
+        text(16, y, "head", table.load());
+        double most = table.rounds().keySet().stream()
+                .mapToDouble(contender -> table.median(contender, 0))
                 .max()
                 .orElse(1);
-        for (String contender : sheet.rounds().keySet()) {
+        for (String contender : table.rounds().keySet()) {
             y += LINE;
-            boolean ours = contender.equals(sheet.ours());
-            double median = sheet.median(contender, 0);
+            boolean ours = contender.equals(table.ours());
+            double median = table.median(contender, 0);
             text(16, y, "name", contender);
             body.append(String.format(
                     Locale.ROOT,
@@ -44,13 +44,13 @@ final class BarPicture {
                     BARS * median / most,
                     ours ? OURS : OTHERS));
             String figure = String.format(
-                    Locale.ROOT, "%,.0f %s", median, sheet.columns().get(0).name());
+                    Locale.ROOT, "%,.0f %s", median, table.columns().get(0).name());
             String ratio = ours
                     ? ""
                     : String.format(
                             Locale.ROOT,
                             "  ·  ratio %.2f",
-                            sheet.ratios(contender, 0).median());
+                            table.ratios(contender, 0).median());
             text(NAMES + 8 + (int) (BARS * median / most), y, "name", figure + ratio);
         }
     }

@@ -6,18 +6,18 @@ import java.util.List;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
-/** Calls through a view of Lockstep, a whole window of them in one batch. */
+/** Calls through a Lockstep view that send a whole window as one batch. */
 final class BatchCalls implements Calls {
 
     /** @param value null for a GET */
-    private record Asked(
+    private record PendingCall(
             String key,
             @Nullable String value,
             BiConsumer<? super @Nullable String, ? super @Nullable Throwable> whenAnswered) {}
 
     private final View<String, String> view;
     private final int window;
-    private final List<Asked> gathered = new ArrayList<>();
+    private final List<PendingCall> gathered = new ArrayList<>();
 
     BatchCalls(View<String, String> view, int window) {
         this.view = view;
@@ -41,17 +41,17 @@ final class BatchCalls implements Calls {
 
     @Override
     public void get(String key, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> whenAnswered) {
-        gather(new Asked(key, null, whenAnswered));
+        gather(new PendingCall(key, null, whenAnswered));
     }
 
     @Override
     public void set(
             String key, String value, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> whenAnswered) {
-        gather(new Asked(key, value, whenAnswered));
+        gather(new PendingCall(key, value, whenAnswered));
     }
 
-    private void gather(Asked asked) {
-        gathered.add(asked);
+    private void gather(PendingCall call) {
+        gathered.add(call);
         if (gathered.size() == window) {
             flush();
         }
@@ -60,12 +60,12 @@ final class BatchCalls implements Calls {
     @Override
     public void flush() {
         List<@Nullable Object> answers = view.batch(calls -> {
-            for (Asked asked : gathered) {
-                String value = asked.value();
+            for (PendingCall call : gathered) {
+                String value = call.value();
                 if (value == null) {
-                    calls.get(asked.key());
+                    calls.get(call.key());
                 } else {
-                    calls.set(asked.key(), value);
+                    calls.set(call.key(), value);
                 }
             }
         });

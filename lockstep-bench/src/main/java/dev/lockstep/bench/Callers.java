@@ -8,28 +8,26 @@ import org.HdrHistogram.ConcurrentHistogram;
 import org.HdrHistogram.Histogram;
 import org.jspecify.annotations.Nullable;
 
-/** Threads that make one call after the other for a while. */
+/** Threads that make one call after another for a given time. */
 final class Callers {
 
     private static final long LONGEST = TimeUnit.MINUTES.toNanos(1);
 
     private Callers() {}
 
-    /** One call, which returns when it is done. */
+    /** One blocking call. */
     interface Call {
         void make() throws Exception;
     }
 
     /**
-     * What came of it.
-     *
      * @param nanos from the start of the first thread to the end of the last
-     * @param median of how long a call took, in nanoseconds
+     * @param median the median duration of a call, in nanoseconds
      */
-    record Calls(long count, long nanos, long median) {}
+    record Result(long count, long nanos, long median) {}
 
     /** @throws IllegalStateException if any call failed: then there is nothing to compare */
-    static Calls call(int threads, int millis, Call call) throws InterruptedException {
+    static Result call(int threads, int millis, Call call) throws InterruptedException {
         Histogram times = new ConcurrentHistogram(LONGEST, 3);
         var failure = new AtomicReference<@Nullable Throwable>();
         long start = System.nanoTime();
@@ -59,6 +57,6 @@ final class Callers {
         if (why != null) {
             throw new IllegalStateException("A call failed", why);
         }
-        return new Calls(times.getTotalCount(), System.nanoTime() - start, times.getValueAtPercentile(50));
+        return new Result(times.getTotalCount(), System.nanoTime() - start, times.getValueAtPercentile(50));
     }
 }

@@ -4,7 +4,7 @@ import java.util.List;
 import java.util.function.BiConsumer;
 import org.jspecify.annotations.Nullable;
 
-/** What one thread of a load calls on one client. Used by that thread only. */
+/** The calls that one thread of a load makes on one client. Only that thread uses them. */
 interface Calls extends AutoCloseable {
 
     /** Blocks for the reply. */
@@ -18,13 +18,13 @@ interface Calls extends AutoCloseable {
     /** Blocks for the values, in the order of the keys. */
     List<@Nullable String> mget(String... keys);
 
-    /** Returns at once, or when the window is full and a client that sends batches has its replies. */
+    /** Returns at once. A client that sends batches blocks for its replies when the window is full. */
     void get(String key, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> whenAnswered);
 
     /** As {@link #get(String, BiConsumer)}. */
     void set(String key, String value, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> whenAnswered);
 
-    /** Sends what was gathered and not sent. */
+    /** Sends the calls that are still buffered. */
     default void flush() {}
 
     @Override

@@ -5,7 +5,7 @@ import java.util.function.IntFunction;
 /**
  * A client under test.
  *
- * @param name as the tables say it
- * @param calls begins the calls of one thread, of which so many are in flight at most
+ * @param name its name in the tables
+ * @param calls opens the calls of one thread; the argument is the most calls in flight
  */
 record Contender(String name, IntFunction<Calls> calls) {}

@@ -8,7 +8,7 @@ import java.util.SplittableRandom;
 import redis.clients.jedis.Jedis;
 import redis.clients.jedis.Pipeline;
 
-/** Data sets that are copied from one deployment to another, always the same ones. */
+/** The fixed data sets that the benchmarks copy from one deployment to another. */
 enum CopyData {
     INCOMPRESSIBLE(1, "strings of 100 bytes, incompressible"),
     COMPRESSIBLE(2, "strings of 100 bytes, compressible"),
@@ -27,17 +27,15 @@ enum CopyData {
         this.text = text;
     }
 
-    /** By which it is chosen. */
+    /** The number that selects this data set on the command line. */
     int number() {
         return number;
     }
 
-    /** For people. */
     String name(int keys) {
         return String.format(java.util.Locale.ROOT, "%,d %s", keys, text);
     }
 
-    /** Writes them. */
     void fill(Jedis into, int keys) {
         if (this == TOGETHER) {
             INCOMPRESSIBLE.fill(into, keys - keys / 4);

@@ -22,11 +22,10 @@ import java.util.concurrent.atomic.AtomicInteger;
 import java.util.stream.Stream;
 
 /**
- * What it costs that a cache is never older than its database: hits, misses and writes beside cache-aside as one writes it, which
- * promises nothing.
+ * Measures hits, misses and writes of a cache that is never older than its database, beside plain cache-aside, which promises nothing.
  *
- * <p>Prints a Markdown table for each of them and each number of callers; all take turns, as {@link Turns} says. How many requests
- * and statements a call takes is counted by the servers.
+ * <p>Prints a Markdown table for each operation and number of callers. The contenders take {@link Turns}. The servers count the
+ * requests and statements of a call.
  */
 public final class DatabaseCosts {
 
@@ -38,40 +37,22 @@ public final class DatabaseCosts {
                     Stream.of(new Options.Known("--load", "only this load, from 1 to 7; 0 for all", 0, 0)))
             .toList();
 
-    private static final List<Sheet.Column> FIGURES = List.of(
-            new Sheet.Column("calls/s", 0, true),
-            new Sheet.Column("p50, µs", 0, true),
-            new Sheet.Column("requests to Redis", 2, false),
-            new Sheet.Column("statements", 2, false));
+    private static final List<ResultTable.Column> FIGURES = List.of(
+            new ResultTable.Column("calls/s", 0, true),
+            new ResultTable.Column("p50, µs", 0, true),
+            new ResultTable.Column("requests to Redis", 2, false),
+            new ResultTable.Column("statements", 2, false));
 
-    /** What is called. */
-    private enum Act {
-        HIT {
-            @Override
-            Callers.Call of(ProductCache cache, AtomicInteger fresh) {
-                return () -> cache.read().get(ThreadLocalRandom.current().nextInt(Products.ROWS));
-            }
-        },
-        MISS {
-            @Override
-            Callers.Call of(ProductCache cache, AtomicInteger fresh) {
-                return () -> cache.read().get(fresh.incrementAndGet());
-            }
-        },
-        WRITE {
-            @Override
-            Callers.Call of(ProductCache cache, AtomicInteger fresh) {
-                return () -> cache.write().change(ThreadLocalRandom.current().nextInt(Products.ROWS));
-            }
-        };
-
-        /** @param fresh the last id that anybody was asked for */
-        abstract Callers.Call of(ProductCache cache, AtomicInteger fresh);
+    private enum Operation {
+        HIT,
+        MISS,
+        WRITE
     }
 
     private final LocalServer redis;
     private final Products products;
     private final Options options;
+    /** The highest id that any cache was asked for. */
     private final AtomicInteger fresh = new AtomicInteger(Products.ROWS);
 
     private DatabaseCosts(LocalServer redis, Products products, Options options) {
@@ -84,7 +65,6 @@ public final class DatabaseCosts {
         run(Options.parse(DatabaseCosts.class, OPTIONS, arguments), System.out);
     }
 
-    /** As from the command line. */
     static Evidence run(PrintStream out, String... arguments) throws Exception {
         return run(Options.read(DatabaseCosts.class, OPTIONS, arguments), out);
     }
@@ -129,17 +109,17 @@ public final class DatabaseCosts {
             }
         }
         int load = 0;
-        for (Act act : Act.values()) {
+        for (Operation operation : Operation.values()) {
             for (int callers : new int[] {1, MANY}) {
                 load++;
                 if (isChosen(load)) {
                     evidence.compare(
-                            act.name().toLowerCase(Locale.ROOT) + ", "
+                            operation.name().toLowerCase(Locale.ROOT) + ", "
                                     + (callers == 1 ? "1 caller" : callers + " callers"),
                             FIGURES,
                             caches,
                             ProductCache::name,
-                            cache -> round(act.of(cache, fresh), callers));
+                            cache -> round(call(operation, cache), callers));
                 }
             }
         }
@@ -151,6 +131,14 @@ public final class DatabaseCosts {
                     ProductCache::name,
                     this::busyRound);
         }
+    }
+
+    private Callers.Call call(Operation operation, ProductCache cache) {
+        return switch (operation) {
+            case HIT -> () -> cache.read().get(ThreadLocalRandom.current().nextInt(Products.ROWS));
+            case MISS -> () -> cache.read().get(fresh.incrementAndGet());
+            case WRITE -> () -> cache.write().change(ThreadLocalRandom.current().nextInt(Products.ROWS));
+        };
     }
 
     private boolean isChosen(int load) {
@@ -185,14 +173,14 @@ public final class DatabaseCosts {
     }
 
     private double[] round(Callers.Call call, int threads) throws InterruptedException {
-        double requests = Counters.of(redis).requests();
+        double requests = ServerCounters.of(redis).requests();
         double statements = statements();
-        Callers.Calls done = Callers.call(threads, options.number("--millis"), call);
+        Callers.Result done = Callers.call(threads, options.number("--millis"), call);
         double count = done.count();
         return new double[] {
             count * 1e9 / done.nanos(),
             done.median() / 1e3,
-            (Counters.of(redis).requests() - requests) / count,
+            (ServerCounters.of(redis).requests() - requests) / count,
             (statements() - statements) / count
         };
     }

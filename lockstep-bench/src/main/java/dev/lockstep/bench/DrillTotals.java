@@ -90,7 +90,7 @@ public final class DrillTotals {
         return number(Math.round(100 * Ratios.median(rates.stream())));
     }
 
-    /** Begins a table with a column for each client or cache, and a row for each promise that it may have broken. */
+    /** Starts a table with a column for each client or cache, and a row for each promise that it may have broken. */
     private Map<String, List<JsonNode>> subjects(String field, String broken) {
         Map<String, List<JsonNode>> subjects = grouped(field, "name");
         head("", List.copyOf(subjects.keySet()));

@@ -12,7 +12,7 @@ import java.util.stream.Stream;
 /**
  * Throughput and latency of writes that two replicas must hold before they return, beside what a user would write today.
  *
- * <p>Prints a Markdown table for each number of writers; all take turns, as {@link Turns} says.
+ * <p>Prints a Markdown table for each number of writers; the contenders take {@link Turns}.
  */
 public final class DurableWrites {
 
@@ -22,10 +22,10 @@ public final class DurableWrites {
                     Stream.of(new Options.Known("--writers", "only with so many; 0 for 1, 16, 64 and 256", 0, 0)))
             .toList();
 
-    private static final List<Sheet.Column> FIGURES = List.of(
-            new Sheet.Column("writes/s", 0, true),
-            new Sheet.Column("p50, µs", 0, false),
-            new Sheet.Column("p99, µs", 0, false));
+    private static final List<ResultTable.Column> FIGURES = List.of(
+            new ResultTable.Column("writes/s", 0, true),
+            new ResultTable.Column("p50, µs", 0, false),
+            new ResultTable.Column("p99, µs", 0, false));
 
     private DurableWrites() {}
 
@@ -53,22 +53,22 @@ public final class DurableWrites {
             throws InterruptedException {
         int port = redis.primary().port();
         View<String, String> durable = cache.primary().writing(Durability.allReplicas());
-        List<DurableWay> ways = List.of(
-                DurableWay.lockstep("Lockstep, async, allReplicas()", durable, writers),
-                DurableWay.blockingLockstep("Lockstep, a thread per writer, allReplicas()", durable, writers),
-                DurableWay.jedis(port, writers, REPLICAS),
-                DurableWay.lettuce(port, writers, REPLICAS),
-                DurableWay.sharedLettuce(port, writers, REPLICAS),
-                DurableWay.lockstep("Lockstep, async, no durability", cache.primary(), writers));
+        List<WriteMethod> methods = List.of(
+                WriteMethod.lockstep("Lockstep, async, allReplicas()", durable, writers),
+                WriteMethod.blockingLockstep("Lockstep, a thread per writer, allReplicas()", durable, writers),
+                WriteMethod.jedis(port, writers, REPLICAS),
+                WriteMethod.lettuce(port, writers, REPLICAS),
+                WriteMethod.sharedLettuce(port, writers, REPLICAS),
+                WriteMethod.lockstep("Lockstep, async, no durability", cache.primary(), writers));
         try {
             evidence.compare(
                     writers == 1 ? "1 writer" : writers + " writers",
                     FIGURES,
-                    ways,
-                    DurableWay::name,
-                    way -> new DurableRound(way, writers).run(millis).figures());
+                    methods,
+                    WriteMethod::name,
+                    method -> new DurableRound(method, writers).run(millis).figures());
         } finally {
-            ways.forEach(DurableWay::close);
+            methods.forEach(WriteMethod::close);
         }
     }
 }

@@ -14,8 +14,8 @@ import tools.jackson.databind.SerializationFeature;
 import tools.jackson.databind.json.JsonMapper;
 
 /**
- * What a benchmark has measured: tables while it runs, and when it has ended a JSON file with every round, and a drawing, if a
- * folder was named.
+ * The results of a benchmark. It prints tables while the benchmark runs. If a folder was named, it then writes a JSON file with every
+ * round, and a chart.
  */
 final class Evidence {
 
@@ -23,10 +23,10 @@ final class Evidence {
     private final String setting;
     private final Options options;
     private final PrintStream out;
-    private final List<Sheet> sheets = new ArrayList<>();
+    private final List<ResultTable> tables = new ArrayList<>();
 
     /**
-     * @param name of its files
+     * @param name the name of its files
      * @param setting what was measured, on what
      */
     Evidence(String name, String setting, Options options, PrintStream out) {
@@ -37,28 +37,32 @@ final class Evidence {
         out.println(this.setting + ".");
     }
 
-    /** Has contenders, ours first, take turns under one load, as often as the options say, and tells what each did. */
+    /** Lets the contenders, Lockstep first, take turns under one load for the configured rounds, and prints the table. */
     <C> void compare(
-            String load, List<Sheet.Column> columns, List<C> contenders, Function<C, String> name, Turns.Play<C> play)
+            String load,
+            List<ResultTable.Column> columns,
+            List<C> contenders,
+            Function<C, String> name,
+            Turns.Play<C> play)
             throws InterruptedException {
         Map<String, List<double[]>> rounds = new LinkedHashMap<>();
         Turns.take(contenders, options.number("--warmups"), options.number("--rounds"), play)
                 .forEach((contender, its) -> rounds.put(name.apply(contender), its));
-        add(new Sheet(load, columns, rounds));
+        add(new ResultTable(load, columns, rounds));
     }
 
-    /** Tells what was measured, and remembers it. */
-    void add(Sheet sheet) {
-        sheets.add(sheet);
+    /** Prints the table, and keeps it for {@link #write}. */
+    void add(ResultTable table) {
+        tables.add(table);
         out.println();
-        out.print(sheet.markdown());
+        out.print(table.markdown());
     }
 
-    List<Sheet> sheets() {
-        return sheets;
+    List<ResultTable> tables() {
+        return tables;
     }
 
-    /** Writes {@code NAME.json} and {@code NAME.svg}, over those that are there. */
+    /** Writes {@code NAME.json} and {@code NAME.svg}, replacing older files. */
     void write() throws IOException {
         Path folder = options.out();
         if (folder == null) {
@@ -74,7 +78,7 @@ final class Evidence {
                                 .build()
                                 .writeValueAsString(json())
                         + "\n");
-        Files.writeString(svg, new BarPicture(setting, sheets).toString());
+        Files.writeString(svg, new BarPicture(setting, tables).toString());
         System.err.println("Written to " + json + " and " + svg);
     }
 
@@ -82,17 +86,19 @@ final class Evidence {
         Map<String, Object> all = new LinkedHashMap<>();
         all.put("command", options.command());
         all.put("setting", setting);
-        all.put("loads", sheets.stream().map(Evidence::json).toList());
+        all.put("loads", tables.stream().map(Evidence::json).toList());
         return all;
     }
 
-    private static Map<String, Object> json(Sheet sheet) {
+    private static Map<String, Object> json(ResultTable table) {
         Map<String, Object> one = new LinkedHashMap<>();
-        one.put("load", sheet.load());
-        one.put("figures", sheet.columns().stream().map(Sheet.Column::name).toList());
+        one.put("load", table.load());
+        one.put(
+                "figures",
+                table.columns().stream().map(ResultTable.Column::name).toList());
         one.put(
                 "contenders",
-                sheet.rounds().entrySet().stream()
+                table.rounds().entrySet().stream()
                         .map(contender -> json(contender.getKey(), contender.getValue()))
                         .toList());
         return one;

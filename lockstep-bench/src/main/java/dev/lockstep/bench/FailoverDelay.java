@@ -22,15 +22,15 @@ import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * Measures how long held calls wait after the promoted node could take them: failover after failover, from the first write
- * that the node accepts to the first call of the application that succeeds.
+ * Measures how long held calls wait after a failover: from the first write that the promoted node accepts to the first call of the
+ * application that succeeds.
  *
  * <p>Arguments: the number of failovers (default 20), and "cluster" for a Redis Cluster instead of a Sentinel group.
  */
 public final class FailoverDelay {
 
     private static final int CALLERS = 4;
-    /** Longer than it takes when a first election finds no winner and they wait for the next. */
+    /** Long enough for a second election, if the first one has no winner. */
     private static final Duration TIMEOUT = Duration.ofSeconds(40);
 
     private final LocalDeployment redis;
@@ -82,7 +82,7 @@ public final class FailoverDelay {
 
     private void once(int number) throws InterruptedException {
         awaitReplicas();
-        String tag = "{" + number + "}"; // all keys of one failover are of one slot, of any shard
+        String tag = "{" + number + "}"; // puts all keys of one failover into one slot, on any shard
         LocalServer primary = cluster ? redis.primary(SlotHash.getSlot(tag)) : redis.primary();
         List<LocalServer> replicas = redis.replicas(primary);
         AtomicLong writableAt = new AtomicLong();
@@ -137,7 +137,7 @@ public final class FailoverDelay {
         return thread;
     }
 
-    /** Tries to write to the node itself until it accepts, as nothing but its promotion makes it do. */
+    /** Writes directly to the replica until it accepts a write, which proves that it was promoted. */
     private static void probe(LocalServer replica, String key, AtomicLong writableAt, AtomicBoolean over) {
         while (!over.get() && writableAt.get() == 0) {
             try {
@@ -145,7 +145,7 @@ public final class FailoverDelay {
                     writableAt.compareAndSet(0, System.nanoTime());
                 }
             } catch (RuntimeException readOnly) {
-                // not yet
+                // it is not promoted yet
             }
             LockSupport.parkNanos(1_000_000);
         }

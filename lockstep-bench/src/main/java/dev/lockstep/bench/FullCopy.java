@@ -10,10 +10,10 @@ import redis.clients.jedis.Jedis;
 import redis.clients.jedis.args.FlushMode;
 
 /**
- * Full copies of one server to another: by Lockstep in a process of its own, by the server itself as a replica, and by a copier
- * on redis-replicator, on the same data.
+ * Measures full copies of the same data from one server to another: by Lockstep in its own process, by {@code REPLICAOF}, and by a
+ * copier built on redis-replicator.
  *
- * <p>Prints a Markdown table for each data set; all take turns, as {@link Turns} says.
+ * <p>Prints a Markdown table for each data set; the contenders take {@link Turns}.
  */
 public final class FullCopy {
 
@@ -25,15 +25,15 @@ public final class FullCopy {
             new Options.Known("--data", "only this data set, from 1 on; 0 for all", 0, 0),
             new Options.Known("--heap", "of a copying process, in MB", 256, 32));
 
-    private static final List<Sheet.Column> FIGURES = List.of(
-            new Sheet.Column("keys/s", 0, false),
-            new Sheet.Column("seconds", 2, true),
-            new Sheet.Column("JVM start, s", 2, false),
-            new Sheet.Column("copier's CPU, s", 2, false),
-            new Sheet.Column("copier's peak memory, MB", 0, false),
-            new Sheet.Column("target's CPU, s", 2, false));
+    private static final List<ResultTable.Column> FIGURES = List.of(
+            new ResultTable.Column("keys/s", 0, false),
+            new ResultTable.Column("seconds", 2, true),
+            new ResultTable.Column("JVM start, s", 2, false),
+            new ResultTable.Column("copier's CPU, s", 2, false),
+            new ResultTable.Column("copier's peak memory, MB", 0, false),
+            new ResultTable.Column("target's CPU, s", 2, false));
 
-    /** What a copy keeps for itself in a target that is no cluster. */
+    /** The most bookkeeping keys that a copy stores in a target that is not a cluster. */
     private static final int MOST_OWN_KEYS = 8;
 
     private static final int PATIENCE_MILLIS = 60_000;
@@ -44,7 +44,6 @@ public final class FullCopy {
         run(Options.parse(FullCopy.class, OPTIONS, arguments), System.out);
     }
 
-    /** As from the command line. */
     static Evidence run(PrintStream out, String... arguments) throws InterruptedException, IOException {
         return run(Options.read(FullCopy.class, OPTIONS, arguments), out);
     }
@@ -52,7 +51,7 @@ public final class FullCopy {
     private static Evidence run(Options options, PrintStream out) throws InterruptedException, IOException {
         Servers servers = new Servers(0, 0);
         int heap = options.number("--heap");
-        List<CopyWay> ways = List.of(
+        List<CopyMethod> methods = List.of(
                 new ProcessCopy("Lockstep", LockstepCopier.class, heap),
                 new NativeCopy("REPLICAOF, as by default", "disabled"),
                 new NativeCopy("REPLICAOF, repl-diskless-load swapdb", "swapdb"),
@@ -79,9 +78,9 @@ public final class FullCopy {
                     evidence.compare(
                             data.name(keys),
                             FIGURES,
-                            ways,
-                            CopyWay::name,
-                            way -> copied(way, keys, source.primary(), target.primary()));
+                            methods,
+                            CopyMethod::name,
+                            method -> copied(method, keys, source.primary(), target.primary()));
                 }
             }
             evidence.write();
@@ -89,20 +88,20 @@ public final class FullCopy {
         }
     }
 
-    private static double[] copied(CopyWay way, int keys, LocalServer source, LocalServer target)
+    private static double[] copied(CopyMethod method, int keys, LocalServer source, LocalServer target)
             throws InterruptedException {
         empty(target);
         double before = Servers.cpuSeconds(target.pid());
-        CopyWay.Taken taken;
+        CopyMethod.Cost taken;
         try {
-            taken = way.copy(source, target);
+            taken = method.copy(source, target);
         } catch (IOException e) {
             throw new UncheckedIOException(e);
         }
         double cpu = Servers.cpuSeconds(target.pid()) - before;
         long held = target.command("DBSIZE") instanceof Long number ? number : 0;
         if (held < keys || held > keys + MOST_OWN_KEYS) {
-            throw new IllegalStateException(way.name() + " copied " + held + " of " + keys + " keys");
+            throw new IllegalStateException(method.name() + " copied " + held + " of " + keys + " keys");
         }
         return new double[] {
             keys / taken.seconds(),
@@ -114,7 +113,7 @@ public final class FullCopy {
         };
     }
 
-    /** On a busy machine that takes longer than other commands may. */
+    /** Uses a long timeout, because FLUSHALL is slow on a busy machine. */
     private static void empty(LocalServer server) {
         try (Jedis jedis = new Jedis(server.host(), server.port(), PATIENCE_MILLIS)) {
             jedis.flushAll(FlushMode.SYNC);

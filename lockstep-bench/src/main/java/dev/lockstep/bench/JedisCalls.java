@@ -10,19 +10,19 @@ import redis.clients.jedis.UnifiedJedis;
 import redis.clients.jedis.exceptions.JedisException;
 
 /**
- * Calls through Jedis: blocking ones on a connection of a pool; others in a pipeline of the thread's own, which is sent, and
- * waited for, whenever it holds a whole window.
+ * Calls through Jedis. A blocking call uses a pooled connection. Other calls go into the thread's own pipeline, and the thread sends
+ * it and waits for it whenever it holds a whole window.
  */
 final class JedisCalls implements Calls {
 
-    private record Asked(
+    private record PendingCall(
             Response<String> response,
             BiConsumer<? super @Nullable String, ? super @Nullable Throwable> whenAnswered) {}
 
     private final UnifiedJedis jedis;
     private final @Nullable AbstractPipeline pipeline;
     private final int window;
-    private final List<Asked> gathered = new ArrayList<>();
+    private final List<PendingCall> gathered = new ArrayList<>();
 
     JedisCalls(UnifiedJedis jedis, int window) {
         this.jedis = jedis;
@@ -47,13 +47,13 @@ final class JedisCalls implements Calls {
 
     @Override
     public void get(String key, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> whenAnswered) {
-        gather(new Asked(pipeline().get(key), whenAnswered));
+        gather(new PendingCall(pipeline().get(key), whenAnswered));
     }
 
     @Override
     public void set(
             String key, String value, BiConsumer<? super @Nullable String, ? super @Nullable Throwable> whenAnswered) {
-        gather(new Asked(pipeline().set(key, value), whenAnswered));
+        gather(new PendingCall(pipeline().set(key, value), whenAnswered));
     }
 
     private AbstractPipeline pipeline() {
@@ -63,8 +63,8 @@ final class JedisCalls implements Calls {
         return pipeline;
     }
 
-    private void gather(Asked asked) {
-        gathered.add(asked);
+    private void gather(PendingCall call) {
+        gathered.add(call);
         if (gathered.size() == window) {
             flush();
         }
@@ -73,11 +73,11 @@ final class JedisCalls implements Calls {
     @Override
     public void flush() {
         pipeline().sync();
-        for (Asked asked : gathered) {
+        for (PendingCall call : gathered) {
             try {
-                asked.whenAnswered().accept(asked.response().get(), null);
+                call.whenAnswered().accept(call.response().get(), null);
             } catch (JedisException e) {
-                asked.whenAnswered().accept(null, e);
+                call.whenAnswered().accept(null, e);
             }
         }
         gathered.clear();

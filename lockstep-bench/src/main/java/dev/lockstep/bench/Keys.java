@@ -26,7 +26,7 @@ final class Keys {
         return names[random.nextInt(COUNT)];
     }
 
-    /** Different ones, which in a cluster belong to as many slots, nearly, of all shards. */
+    /** Distinct keys. In a cluster nearly each has its own slot, and they cover all shards. */
     String[] some(int count, RandomGenerator random) {
         String[] some = new String[count];
         int first = random.nextInt(COUNT);

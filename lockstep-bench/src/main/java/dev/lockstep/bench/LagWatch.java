@@ -6,8 +6,8 @@ import org.HdrHistogram.Histogram;
 import redis.clients.jedis.Jedis;
 
 /**
- * Who looks, again and again, which marks have come to a server, and how long after they were written. A mark counts when it is
- * seen, which is up to half a millisecond after it came.
+ * Polls a server for the latest mark, and records how long after its write each mark arrived. A mark counts when a poll sees it, which
+ * is up to half a millisecond after it arrived.
  */
 final class LagWatch {
 
@@ -43,19 +43,17 @@ final class LagWatch {
         }
     }
 
-    /** The latest mark that has come. */
     long seen() {
         return seen;
     }
 
-    /** What was measured since the last time, in nanoseconds. */
+    /** The lags since the last call of this method, in nanoseconds. */
     synchronized Histogram take() {
         Histogram taken = lags;
         lags = new Histogram(3);
         return taken;
     }
 
-    /** Looks no more. */
     void end() throws InterruptedException {
         over = true;
         thread.join();

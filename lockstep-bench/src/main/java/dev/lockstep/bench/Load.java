@@ -9,7 +9,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReference;
 import org.jspecify.annotations.Nullable;
 
-/** The runner of rounds: a shape of load on a contender for a while. */
+/** Runs rounds: one shape of load on one contender for a given time. */
 final class Load {
 
     private final OperatingSystemMXBean process = ManagementFactory.getPlatformMXBean(OperatingSystemMXBean.class);
@@ -19,12 +19,8 @@ final class Load {
         this.keys = keys;
     }
 
-    /**
-     * Runs one round.
-     *
-     * @throws IllegalStateException if any call failed or was answered wrong: then there is nothing to compare
-     */
-    Round run(Contender contender, Shape shape, Duration time) throws InterruptedException {
+    /** @throws IllegalStateException if any call failed or got a wrong reply: then there is nothing to compare */
+    Round run(Contender contender, LoadShape shape, Duration time) throws InterruptedException {
         var running = new AtomicBoolean(true);
         var failure = new AtomicReference<@Nullable Throwable>();
         List<Worker> workers = new ArrayList<>();

@@ -9,7 +9,7 @@ import java.time.Duration;
 import java.util.Comparator;
 import java.util.stream.Stream;
 
-/** A process that copies one server to another by Lockstep, and ends when they are in step. Arguments: the two ports. */
+/** A process that copies one server to another with Lockstep, and ends when they are in sync. Arguments: the two ports. */
 final class LockstepCopier {
 
     private static final Duration BOUND = Duration.ofMinutes(10);
@@ -20,12 +20,12 @@ final class LockstepCopier {
         run(BOUND, () -> {}, ports);
     }
 
-    /** What is done once the two are in step. */
+    /** Runs once the two servers are in sync. */
     interface Then {
         void run() throws IOException;
     }
 
-    /** Copies, and tells at the end what that took. */
+    /** Copies, and then prints the time and memory that the process used. */
     static void run(Duration bound, Then then, String... ports) throws IOException, InterruptedException {
         long began = System.currentTimeMillis();
         Path spool = Files.createTempDirectory("lockstep-bench");
@@ -38,11 +38,11 @@ final class LockstepCopier {
                 throw new IllegalStateException("Not in step: " + sync.progress());
             }
             then.run();
-            System.out.println(OwnUse.since(began));
+            System.out.println(ProcessUsage.since(began));
         }
     }
 
-    /** A virtual machine that has just started on a busy machine may need seconds for its first connection. */
+    /** A JVM that has just started on a busy machine may need seconds for its first connection. */
     private static Deployment deployment(String port) {
         return Deployment.parse("redis://127.0.0.1:" + port).toBuilder()
                 .connectTimeout(Duration.ofSeconds(10))

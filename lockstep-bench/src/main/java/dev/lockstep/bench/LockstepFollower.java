@@ -4,8 +4,8 @@ import java.io.IOException;
 import java.time.Duration;
 
 /**
- * A process that keeps one server equal to another by Lockstep. It says LIVE when they are in step for the first time, and ends
- * when its input does. Arguments: the two ports.
+ * A process that keeps one server equal to another with Lockstep. It prints LIVE when they are first in sync, and ends when its input
+ * does. Arguments: the two ports.
  */
 final class LockstepFollower {
 
@@ -20,7 +20,7 @@ final class LockstepFollower {
                 () -> {
                     System.out.println(LIVE);
                     while (System.in.read() >= 0) {
-                        // on
+                        // wait for the end of the input
                     }
                 },
                 ports);

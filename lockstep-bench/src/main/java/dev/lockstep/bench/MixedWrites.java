@@ -12,8 +12,8 @@ import java.util.SplittableRandom;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * A writer of mixed commands to one server at an even rate, with a mark now and then that says how many went before it. One
- * thread writes; another one takes the replies.
+ * Sends mixed writes to one server at an even rate, and increments a mark key at intervals. One thread writes, and another one reads
+ * the replies.
  */
 final class MixedWrites implements AutoCloseable {
 
@@ -43,19 +43,17 @@ final class MixedWrites implements AutoCloseable {
         byte[] some = new byte[1 << 16];
         try (InputStream in = socket.getInputStream()) {
             while (in.read(some) >= 0) {
-                // whether any failed, the server counts
+                // discard the replies: the server counts failed commands
             }
         } catch (IOException closed) {
-            // it is over
+            // the run has ended
         }
     }
 
     /**
-     * Writes for a while.
-     *
      * @param rate writes per second
-     * @param marks told just before each mark is sent, so that its time is known
-     * @return how many were written
+     * @param marks runs just before each mark is sent, to record its time
+     * @return the number of writes
      */
     long run(int rate, long nanos, Runnable marks) throws IOException {
         long before = writes;

@@ -2,21 +2,22 @@ package dev.lockstep.bench;
 
 import dev.lockstep.local.LocalRedisException;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.topology.internal.InfoText;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 
 /**
- * What a server does by itself when it is made a replica.
+ * The full copy that a server makes itself when it becomes a replica.
  *
  * @param load the value of {@code repl-diskless-load}
  */
-record NativeCopy(String name, String load) implements CopyWay {
+record NativeCopy(String name, String load) implements CopyMethod {
 
     private static final long LOOK_NANOS = TimeUnit.MILLISECONDS.toNanos(5);
     private static final long BOUND_NANOS = TimeUnit.MINUTES.toNanos(5);
 
     @Override
-    public Taken copy(LocalServer source, LocalServer target) {
+    public Cost copy(LocalServer source, LocalServer target) {
         target.command("CONFIG", "SET", "repl-diskless-load", load);
         long since = System.nanoTime();
         target.command("REPLICAOF", source.host(), Integer.toString(source.port()));
@@ -28,14 +29,15 @@ record NativeCopy(String name, String load) implements CopyWay {
         }
         double seconds = (System.nanoTime() - since) / 1e9;
         target.command("REPLICAOF", "NO", "ONE");
-        return new Taken(seconds, 0, 0, 0);
+        return new Cost(seconds, 0, 0, 0);
     }
 
     private static boolean isInStep(LocalServer target) {
         try {
-            return String.valueOf(target.command("INFO", "replication")).contains("master_link_status:up");
+            InfoText info = new InfoText(String.valueOf(target.command("INFO", "replication")));
+            return "up".equals(info.field("master_link_status"));
         } catch (LocalRedisException busy) {
-            return false; // it loads, on a busy machine
+            return false; // on a busy machine, INFO fails while the server loads the snapshot
         }
     }
 }

@@ -24,21 +24,21 @@ import org.redisson.api.RLocalCachedMap;
  * Hits of a near cache beside those of a bare Caffeine cache, and of Redisson's {@link RLocalCachedMap}, with the same entries,
  * in one process.
  *
- * <p>Prints a Markdown table for each pair, which takes turns as {@link Turns} says: two at a time, since the compiler would
- * otherwise see all of them called at one place.
+ * <p>Prints a Markdown table for each pair. Only two caches take {@link Turns} at a time, because the JIT compiler would otherwise see
+ * all of them at one call site.
  */
 public final class NearCacheHits {
 
     private static final int ENTRIES = 8192;
     private static final List<Options.Known> OPTIONS = Options.rounds(9, 1_000, 5);
-    private static final List<Sheet.Column> FIGURES =
-            List.of(new Sheet.Column("hits/s", 0, true), new Sheet.Column("misses", 0, false));
+    private static final List<ResultTable.Column> FIGURES =
+            List.of(new ResultTable.Column("hits/s", 0, true), new ResultTable.Column("misses", 0, false));
     private static final Duration PATIENCE = Duration.ofSeconds(30);
 
     private final String[] keys = new String[ENTRIES];
     private final Cache<String, String> bySize =
             Caffeine.newBuilder().maximumSize(2 * ENTRIES).build();
-    /** As the near cache is. A hit looks at the clock. */
+    /** Bounded like the near cache, so a hit reads the clock. */
     private final Cache<String, String> bySizeAndAge = Caffeine.newBuilder()
             .maximumSize(2 * ENTRIES)
             .expireAfterWrite(Duration.ofMinutes(10))
@@ -47,7 +47,6 @@ public final class NearCacheHits {
     private final NearCache<String, String> near;
     private final Options options;
 
-    /** A cache in this process. */
     private record Copies(String name, Function<String, @Nullable String> get) {}
 
     private NearCacheHits(Lockstep cache, NearCache<String, String> near, Options options) {
@@ -66,15 +65,13 @@ public final class NearCacheHits {
         run(Options.parse(NearCacheHits.class, OPTIONS, arguments), System.out);
     }
 
-    /** As from the command line. */
     static Evidence run(PrintStream out, String... arguments) throws InterruptedException, IOException {
         return run(Options.read(NearCacheHits.class, OPTIONS, arguments), out);
     }
 
-    /** Starts servers, compares with one thread and with two, and stops all of it. */
     private static Evidence run(Options options, PrintStream out) throws InterruptedException, IOException {
         try (LocalDeployment redis = new Servers(0, 1).start();
-                LocalCopies redisson = new LocalCopies(redis.primary(), 2 * ENTRIES);
+                RedissonLocalMaps redisson = new RedissonLocalMaps(redis.primary(), 2 * ENTRIES);
                 Lockstep cache = Lockstep.connect(redis.uri());
                 NearCache<String, String> near = NearCache.over(cache.session(), NearCacheSpec.entries(2 * ENTRIES))) {
             Evidence evidence = new Evidence(
@@ -85,8 +82,8 @@ public final class NearCacheHits {
             List<Copies> others = List.of(
                     new Copies("Caffeine bounded by size and age", hits.bySizeAndAge::getIfPresent),
                     new Copies("Caffeine bounded by size", hits.bySize::getIfPresent),
-                    new Copies(LocalCopies.BY_OBJECT, redisson.byObject()::get),
-                    new Copies(LocalCopies.IN_CAFFEINE, redisson.inCaffeine()::get));
+                    new Copies(RedissonLocalMaps.BY_OBJECT, redisson.byObject()::get),
+                    new Copies(RedissonLocalMaps.IN_CAFFEINE, redisson.inCaffeine()::get));
             for (int threads : new int[] {1, 2}) {
                 for (Copies other : others) {
                     hits.compare(threads, other, evidence);
@@ -97,7 +94,7 @@ public final class NearCacheHits {
         }
     }
 
-    /** Until one look at all keys asks for none. */
+    /** Reads all keys until a pass has no miss. */
     private void fill() {
         long until = System.nanoTime() + PATIENCE.toNanos();
         long before;

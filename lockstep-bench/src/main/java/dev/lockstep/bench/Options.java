@@ -8,26 +8,26 @@ import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /**
- * What the command line asks of a benchmark.
+ * The command-line options of a benchmark.
  *
  * @param numbers the value of each option
  * @param out the folder for its files; null for none
- * @param command what repeats it
+ * @param command the command line that repeats the run
  */
 record Options(Map<String, Integer> numbers, @Nullable Path out, String command) {
 
     private static final String OUT = "--out";
 
     /**
-     * The options of one benchmark.
+     * An option that takes a number.
      *
-     * @param option each that takes a number, and what it means for people
-     * @param usual its value when it is not given
+     * @param option its name, such as {@code --rounds}
+     * @param usual its default
      * @param least its lowest value
      */
     record Known(String option, String meaning, int usual, int least) {}
 
-    /** Those that every benchmark has. */
+    /** The options that most benchmarks share. */
     static List<Known> rounds(int rounds, int millis, int warmups) {
         return List.of(
                 new Known("--rounds", "counted rounds per load and client", rounds, 1),
@@ -35,7 +35,7 @@ record Options(Map<String, Integer> numbers, @Nullable Path out, String command)
                 new Known("--warmups", "rounds before, not counted", warmups, 0));
     }
 
-    /** Reads the command line of {@code benchmark}; says what is wrong with it, and ends the process with 2, if it must. */
+    /** Reads the command line of {@code benchmark}. On wrong usage it prints the reason, and exits with code 2. */
     static Options parse(Class<?> benchmark, List<Known> known, String... arguments) {
         try {
             return read(benchmark, known, arguments);
@@ -46,7 +46,7 @@ record Options(Map<String, Integer> numbers, @Nullable Path out, String command)
         }
     }
 
-    /** @throws IllegalArgumentException says what is wrong, and what is right */
+    /** @throws IllegalArgumentException with the mistake and the usage text */
     static Options read(Class<?> benchmark, List<Known> known, String... arguments) {
         String start = "java -cp lockstep-bench/target/lockstep-bench.jar " + benchmark.getName();
         Map<String, Known> byName = new LinkedHashMap<>();
@@ -89,7 +89,7 @@ record Options(Map<String, Integer> numbers, @Nullable Path out, String command)
         return String.join("\n", lines);
     }
 
-    /** How many rounds, and how long, for people. */
+    /** The number and length of the rounds, in words. */
     String rounds() {
         return number("--rounds") + " rounds"
                 + (numbers.containsKey("--millis") ? " of " + number("--millis") + " ms each" : "");

@@ -9,17 +9,16 @@ import java.util.List;
 import java.util.concurrent.TimeUnit;
 
 /**
- * A copy by a virtual machine of its own, with the options that the {@code lockstep} command gives it.
+ * A copy in its own JVM, with the JVM options that the {@code lockstep} command uses.
  *
- * @param main what it runs, with the ports of source and target as arguments
- * @param heapMegabytes that it may have
+ * @param main the main class, which gets the ports of source and target as arguments
  */
-record ProcessCopy(String name, Class<?> main, int heapMegabytes) implements CopyWay {
+record ProcessCopy(String name, Class<?> main, int heapMegabytes) implements CopyMethod {
 
     private static final long BOUND_MINUTES = 10;
 
     @Override
-    public Taken copy(LocalServer source, LocalServer target) throws IOException, InterruptedException {
+    public Cost copy(LocalServer source, LocalServer target) throws IOException, InterruptedException {
         long asked = System.currentTimeMillis();
         Process process = start(
                 main,
@@ -31,13 +30,13 @@ record ProcessCopy(String name, Class<?> main, int heapMegabytes) implements Cop
             if (!process.waitFor(BOUND_MINUTES, TimeUnit.MINUTES) || process.exitValue() != 0) {
                 throw new IllegalStateException(name + " failed: " + said);
             }
-            return OwnUse.parse(said).taken(asked);
+            return ProcessUsage.parse(said).taken(asked);
         } finally {
             process.destroy(); // so that it removes its folder
         }
     }
 
-    /** Starts a virtual machine of this class path; what it says can be read from it. */
+    /** Starts a JVM with this class path. The caller can read its standard output. */
     static Process start(Class<?> main, int heapMegabytes, List<String> arguments, ProcessBuilder.Redirect errors)
             throws IOException {
         List<String> command = new ArrayList<>(List.of(

@@ -12,20 +12,16 @@ import java.sql.SQLException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
-/**
- * One way to have a cache in front of {@link Products}.
- *
- * @param name as the tables say it
- */
+/** One way to cache {@link Products}. */
 record ProductCache(String name, Read read, Write write) {
 
-    /** Of a product's name. */
+    /** Reads a product's name. */
     interface Read {
         @Nullable
         String get(int id) throws SQLException;
     }
 
-    /** A change of a product in the database, and what the cache needs for it. */
+    /** Changes a product in the database, and does what the cache needs for that. */
     interface Write {
         void change(int id) throws SQLException;
     }
@@ -46,7 +42,7 @@ record ProductCache(String name, Read read, Write write) {
         return new ProductCache("no cache", products::load, id -> products.change(id, transaction -> {}));
     }
 
-    /** As one writes it: get, else load and set; delete after the commit. It does not wait for what it sets. */
+    /** Plain cache-aside: GET, else load and SET; DEL after the commit. It does not wait for the reply to SET. */
     static ProductCache aside(
             String client,
             RedisClusterCommands<String, String> redis,

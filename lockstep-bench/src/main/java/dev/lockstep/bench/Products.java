@@ -17,15 +17,15 @@ import java.util.stream.Stream;
 import javax.sql.DataSource;
 
 /**
- * A table in a PostgreSQL server of its own, with a pool of connections as an application has it. Every id is that of a row: there
- * are {@link #ROWS}, and then they begin anew. So a cache can be asked for ids that nobody has asked for.
+ * A table in its own PostgreSQL server, with a connection pool like an application's. Ids map to the {@link #ROWS} rows modulo that
+ * number, so a benchmark can always find an id that no cache holds.
  */
 final class Products implements AutoCloseable {
 
     static final int ROWS = 1_000;
     private static final String NAME = "0123456789".repeat(10);
 
-    /** Something that happens in a transaction. */
+    /** A step inside a transaction. */
     interface Step {
         void take(Connection transaction) throws SQLException;
     }
@@ -41,12 +41,12 @@ final class Products implements AutoCloseable {
                 .setOverrideWorkingDirectory(folder.toFile())
                 .setServerConfig("synchronous_commit", "on")
                 .setServerConfig("shared_preload_libraries", "pg_stat_statements")
-                .setServerConfig("pg_stat_statements.track_utility", "off") // it would count some and miss others
+                .setServerConfig("pg_stat_statements.track_utility", "off") // it would count only some
                 .setPGStartupWait(Duration.ofMinutes(1))
                 .start();
         HikariConfig config = new HikariConfig();
         config.setDataSource(postgres.getPostgresDatabase());
-        config.setMaximumPoolSize(callers + 4); // some stay with the caches
+        config.setMaximumPoolSize(callers + 4); // the caches keep some connections
         pool = new HikariDataSource(config);
         run("create extension pg_stat_statements");
         run("create table product (id int primary key, name text not null)");
@@ -80,7 +80,7 @@ final class Products implements AutoCloseable {
         }
     }
 
-    /** Writes a name in a transaction of its own. */
+    /** Updates a name in its own transaction. */
     void change(int id, Step beforeCommit) throws SQLException {
         try (Connection transaction = pool.getConnection()) {
             transaction.setAutoCommit(false);

@@ -5,7 +5,7 @@ import java.util.Locale;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 
-/** The ratios of two rows of figures, round by round, lowest first: neighbours in time share the machine's mood. */
+/** The ratios of two series of figures, round by round, lowest first. Neighbouring rounds see the same machine speed. */
 record Ratios(List<Double> sorted) {
 
     static Ratios of(List<Double> ours, List<Double> its) {
@@ -15,7 +15,7 @@ record Ratios(List<Double> sorted) {
                 .toList());
     }
 
-    /** The one in the middle, the higher one of two. */
+    /** The median; the higher one of two middle values. */
     static <T extends Comparable<T>> T median(Stream<T> figures) {
         List<T> sorted = figures.sorted().toList();
         return sorted.get(sorted.size() / 2);
@@ -25,10 +25,14 @@ record Ratios(List<Double> sorted) {
         return median(sorted.stream());
     }
 
-    /** The median, and from where to where, for a table. */
+    /** The median and the range, for a table. */
     @Override
     public String toString() {
-        return String.format(
-                Locale.ROOT, "**%.2f** (%.2f–%.2f)", median(), sorted.get(0), sorted.get(sorted.size() - 1));
+        return withRange(median());
+    }
+
+    /** A ratio of all rounds together, followed by the range of the single rounds. */
+    String withRange(double ratio) {
+        return String.format(Locale.ROOT, "**%.2f** (%.2f–%.2f)", ratio, sorted.get(0), sorted.get(sorted.size() - 1));
     }
 }

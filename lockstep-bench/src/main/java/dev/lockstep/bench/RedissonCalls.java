@@ -10,7 +10,7 @@ import org.redisson.api.RedissonClient;
 /** Calls through Redisson's buckets, on connections of its pool. */
 record RedissonCalls(RedissonClient redisson) implements Calls {
 
-    private static final String DONE = "OK"; // its SET answers nothing
+    private static final String DONE = "OK"; // Redisson's SET returns no reply
 
     @Override
     public @Nullable String get(String key) {

@@ -16,9 +16,8 @@ import redis.clients.jedis.Response;
 import redis.clients.jedis.params.RestoreParams;
 
 /**
- * A process that copies one server to another as a user of redis-replicator would write it: each value as the payload that the
- * library makes of it, by RESTORE, many in a pipeline of Jedis. It ends when the snapshot has been carried over. Arguments: the
- * two ports.
+ * A process that copies one server to another as a user of redis-replicator would. The library turns each value into a payload, and a
+ * Jedis pipeline sends it with RESTORE. The process ends after the snapshot. Arguments: the two ports.
  */
 final class ReplicatorCopier {
 
@@ -42,7 +41,7 @@ final class ReplicatorCopier {
             ReplicatorCopier copier = new ReplicatorCopier(source, jedis.pipelined());
             source.addEventListener((replicator, event) -> copier.take(event));
             source.open();
-            System.out.println(OwnUse.since(began));
+            System.out.println(ProcessUsage.since(began));
         }
     }
 
@@ -70,7 +69,7 @@ final class ReplicatorCopier {
 
     private void sync() {
         target.sync();
-        sent.forEach(Response::get); // throws what was refused
+        sent.forEach(Response::get); // throws if the target refused a command
         sent.clear();
     }
 }

@@ -3,10 +3,10 @@ package dev.lockstep.bench;
 /**
  * What one contender did in one round.
  *
- * @param operations answered, and answered right
+ * @param operations the calls that got the right reply
  * @param nanos from the start of the first thread to the end of the last
- * @param clientCpuNanos processor time of this whole process meanwhile
- * @param serverCpuNanos processor time of all servers together
+ * @param clientCpuNanos the CPU time of this whole process during the round
+ * @param serverCpuNanos the CPU time of all servers together
  */
 record Round(long operations, long nanos, long clientCpuNanos, long serverCpuNanos) {
 
@@ -14,7 +14,7 @@ record Round(long operations, long nanos, long clientCpuNanos, long serverCpuNan
         return operations * 1e9 / nanos;
     }
 
-    /** Calls per second, and microseconds of processor time per call: of this process, and of the servers. */
+    /** Calls per second, and microseconds of CPU time per call of this process and of the servers. */
     double[] figures() {
         return new double[] {perSecond(), clientCpuNanos / 1e3 / operations, serverCpuNanos / 1e3 / operations};
     }

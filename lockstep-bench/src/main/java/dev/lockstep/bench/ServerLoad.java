@@ -37,7 +37,6 @@ public final class ServerLoad {
         run(Options.parse(ServerLoad.class, OPTIONS, arguments), System.out);
     }
 
-    /** As from the command line. */
     static List<Row> run(PrintStream out, String... arguments) throws InterruptedException {
         return run(Options.read(ServerLoad.class, OPTIONS, arguments), out);
     }
@@ -131,13 +130,15 @@ public final class ServerLoad {
             throws InterruptedException {
         Thread.sleep(millis); // until the clients have settled, and their code is compiled
         List<String> names = List.copyOf(servers.keySet());
-        List<Counters> before = servers.values().stream().map(Counters::of).toList();
+        List<ServerCounters> before =
+                servers.values().stream().map(ServerCounters::of).toList();
         Thread.sleep(millis);
-        List<Counters> after = servers.values().stream().map(Counters::of).toList();
+        List<ServerCounters> after =
+                servers.values().stream().map(ServerCounters::of).toList();
         List<Row> rows = new ArrayList<>();
         for (int i = 0; i < names.size(); i++) {
-            Counters from = before.get(i);
-            Counters to = after.get(i);
+            ServerCounters from = before.get(i);
+            ServerCounters to = after.get(i);
             double seconds = (to.nanos() - from.nanos()) / 1e9;
             rows.add(new Row(
                     situation,

@@ -6,10 +6,10 @@ import dev.lockstep.topology.Deployment;
 import java.time.Duration;
 
 /**
- * What all contenders talk to.
+ * The deployment that all contenders use.
  *
  * @param shards of a Redis Cluster; 0 for another deployment
- * @param replicas of each primary; without any, and without shards, it is one server without Sentinel
+ * @param replicas of each primary; 0 without shards means one server without Sentinel
  */
 record Servers(int shards, int replicas) {
 
@@ -17,7 +17,7 @@ record Servers(int shards, int replicas) {
         return shards > 0;
     }
 
-    /** Starts them, without persistence. */
+    /** Starts the servers without persistence. */
     LocalDeployment start() {
         LocalRedis plan;
         if (cluster()) {
@@ -35,7 +35,7 @@ record Servers(int shards, int replicas) {
         return Deployment.parse(servers.uri()).toBuilder().connectTimeout(Duration.ofSeconds(10));
     }
 
-    /** The processor time that a process has had, in seconds; 0 if there is none with this id. */
+    /** The CPU time of a process in seconds; 0 if no process has this id. */
     static double cpuSeconds(long process) {
         return ProcessHandle.of(process)
                         .flatMap(its -> its.info().totalCpuDuration())
@@ -44,16 +44,15 @@ record Servers(int shards, int replicas) {
                 / 1e3;
     }
 
-    Peers peers(LocalDeployment started) {
-        return cluster() ? Peers.onCluster(started) : Peers.onOneShard(started);
+    OtherClients peers(LocalDeployment started) {
+        return cluster() ? OtherClients.onCluster(started) : OtherClients.onOneShard(started);
     }
 
-    /** For the name of a file. */
+    /** A short name for file names. */
     String kind() {
         return cluster() ? "cluster-" + replicas : replicas == 0 ? "one-server" : "sentinel";
     }
 
-    /** For people. */
     @Override
     public String toString() {
         if (cluster()) {

@@ -14,16 +14,16 @@ import java.time.Duration;
 import java.util.List;
 
 /**
- * Reads that replicas serve and that keep a session's promises, beside plain Lettuce with {@link ReadFrom#REPLICA}, which
- * promises nothing; nine of ten calls are reads. Also what the primary's processor has to do for each.
+ * Measures reads from replicas that keep a session's promises, beside plain Lettuce with {@link ReadFrom#REPLICA}, which promises
+ * nothing. Nine of ten calls are reads. It also measures the primary's CPU time per call.
  *
- * <p>Prints a Markdown table for each load: all take turns, as {@link Turns} says.
+ * <p>Prints a Markdown table for each load. The contenders take {@link Turns}.
  */
 public final class SessionReads {
 
     private static final int WRITE_EVERY = 10;
-    private static final List<Sheet.Column> FIGURES =
-            List.of(new Sheet.Column("ops/s", 0, true), new Sheet.Column("primary's CPU, µs/op", 2, true));
+    private static final List<ResultTable.Column> FIGURES =
+            List.of(new ResultTable.Column("ops/s", 0, true), new ResultTable.Column("primary's CPU, µs/op", 2, true));
 
     private final LocalDeployment redis;
     private final Load load;
@@ -65,8 +65,8 @@ public final class SessionReads {
             Keys keys = new Keys();
             keys.fill(contenders.get(0).calls().apply(1));
             var reads = new SessionReads(redis, new Load(keys), Duration.ofMillis(options.number("--millis")));
-            for (Shape shape : Shape.ALL) {
-                Shape reading = shape.writingEvery(WRITE_EVERY);
+            for (LoadShape shape : LoadShape.ALL) {
+                LoadShape reading = shape.writingEvery(WRITE_EVERY);
                 evidence.compare(
                         shape.name(),
                         FIGURES,
@@ -80,13 +80,13 @@ public final class SessionReads {
         }
     }
 
-    private double[] figures(Contender contender, Shape shape) throws InterruptedException {
+    private double[] figures(Contender contender, LoadShape shape) throws InterruptedException {
         double before = primaryCpuMicros();
         Round round = load.run(contender, shape, time);
         return new double[] {round.perSecond(), (primaryCpuMicros() - before) / round.operations()};
     }
 
     private double primaryCpuMicros() {
-        return Counters.of(redis.primary()).cpuSeconds() * 1e6;
+        return ServerCounters.of(redis.primary()).cpuSeconds() * 1e6;
     }
 }

@@ -19,8 +19,7 @@ import java.util.concurrent.locks.LockSupport;
 import java.util.function.BooleanSupplier;
 
 /**
- * Measures planned switchovers under load: for how long no write of an application is answered, and that no acknowledged
- * one is lost.
+ * Measures planned switchovers under load: how long an application's writes get no reply, and whether any acknowledged write is lost.
  *
  * <p>Arguments: the number of switchovers (default 20), and "cluster" for a Redis Cluster instead of a Sentinel group.
  */
@@ -30,7 +29,7 @@ public final class SwitchoverGap {
     private static final String KEY = "{gap}:written"; // one slot, whose shard is switched over
     private static final Duration TIMEOUT = Duration.ofSeconds(40);
 
-    /** Primaries vote for replicas of the same primary once in twice the node timeout, which is 1 s here. */
+    /** Primaries vote for a replica of the same primary only once in twice the node timeout, which is 1 s here. */
     private static final Duration VOTES_AGAIN = Duration.ofMillis(2_500);
 
     private final LocalDeployment redis;
@@ -128,7 +127,7 @@ public final class SwitchoverGap {
                 done.remarks().isEmpty() ? "" : done.remarks());
     }
 
-    /** Of the shard that has the key, once the former primary is one. */
+    /** A replica of the key's shard. Waits until the former primary has become one. */
     private LocalServer replica() {
         await("No replica any more", () -> !replicas().isEmpty());
         return replicas().get(0);

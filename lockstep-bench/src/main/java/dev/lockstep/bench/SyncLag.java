@@ -16,8 +16,7 @@ import java.util.concurrent.locks.LockSupport;
 import org.HdrHistogram.Histogram;
 
 /**
- * How far behind its source a target is that Lockstep keeps equal, and, in the same moments, a replica of that source, while the
- * source takes mixed writes at an even rate.
+ * Measures how far Lockstep's target and a replica lag behind the same source, while the source takes mixed writes at an even rate.
  *
  * <p>Prints a Markdown table for each rate.
  */
@@ -30,14 +29,14 @@ public final class SyncLag {
             new Options.Known("--rate", "writes per second; 0 for 10,000 to 100,000", 0, 0),
             new Options.Known("--heap", "of the process that copies, in MB", 256, 32));
 
-    private static final List<Sheet.Column> FIGURES = List.of(
-            new Sheet.Column("writes/s applied", 0, false),
-            new Sheet.Column("lag p50, ms", 1, false),
-            new Sheet.Column("p99, ms", 1, false),
-            new Sheet.Column("worst, ms", 0, false),
-            new Sheet.Column("after the last write, ms", 0, false),
-            new Sheet.Column("server's CPU, %", 0, false),
-            new Sheet.Column("copier's CPU, %", 0, false));
+    private static final List<ResultTable.Column> FIGURES = List.of(
+            new ResultTable.Column("writes/s applied", 0, false),
+            new ResultTable.Column("lag p50, ms", 1, false),
+            new ResultTable.Column("p99, ms", 1, false),
+            new ResultTable.Column("worst, ms", 0, false),
+            new ResultTable.Column("after the last write, ms", 0, false),
+            new ResultTable.Column("server's CPU, %", 0, false),
+            new ResultTable.Column("copier's CPU, %", 0, false));
 
     private static final long BOUND_NANOS = TimeUnit.MINUTES.toNanos(2);
 
@@ -46,7 +45,7 @@ public final class SyncLag {
     private final Marks marks = new Marks();
     private final List<Follower> followers = new ArrayList<>();
 
-    /** One that follows the source: the server that holds the copy, and the process that copies, 0 if it does so itself. */
+    /** A copy of the source, with the process ids of its server and of its copier. A replica has no copier: its id is 0. */
     private record Follower(String name, LagWatch watch, long server, long process) {}
 
     private SyncLag(LocalDeployment source) throws IOException {
@@ -58,7 +57,6 @@ public final class SyncLag {
         run(Options.parse(SyncLag.class, OPTIONS, arguments), System.out);
     }
 
-    /** As from the command line. */
     static Evidence run(PrintStream out, String... arguments) throws InterruptedException, IOException {
         return run(Options.read(SyncLag.class, OPTIONS, arguments), out);
     }
@@ -104,7 +102,7 @@ public final class SyncLag {
                 copier.getOutputStream().close();
                 out.printf(
                         "%nThe copying process used at most %d MB of memory.%n",
-                        OwnUse.parse(String.valueOf(said.readLine())).peakKilobytes() / 1024);
+                        ProcessUsage.parse(String.valueOf(said.readLine())).peakKilobytes() / 1024);
             } finally {
                 lag.writes.close();
                 for (Follower follower : lag.followers) {
@@ -123,7 +121,7 @@ public final class SyncLag {
         followers.add(new Follower(name, watch, server.pid(), process));
     }
 
-    private Sheet measure(int rate, Options options) throws IOException {
+    private ResultTable measure(int rate, Options options) throws IOException {
         Map<String, List<double[]>> rounds = new LinkedHashMap<>();
         followers.forEach(follower -> rounds.put(follower.name(), new ArrayList<>()));
         for (int round = 0; round < options.number("--rounds"); round++) {
@@ -131,7 +129,7 @@ public final class SyncLag {
                     .forEach((name, figures) -> rounds.computeIfAbsent(name, any -> new ArrayList<>())
                             .add(figures));
         }
-        return new Sheet(String.format(java.util.Locale.ROOT, "%,d writes/s", rate), FIGURES, rounds);
+        return new ResultTable(String.format(java.util.Locale.ROOT, "%,d writes/s", rate), FIGURES, rounds);
     }
 
     private Map<String, double[]> round(int rate, int millis) throws IOException {

@@ -12,7 +12,7 @@ import java.util.stream.Stream;
 /**
  * Throughput of the primary view beside Lettuce, Redisson and Jedis, against one real deployment, in one process.
  *
- * <p>Prints a Markdown table for each load. What each client is set to is said at {@link Peers}.
+ * <p>Prints a Markdown table for each load. {@link OtherClients} has the settings of the other clients.
  */
 public final class Throughput {
 
@@ -22,14 +22,13 @@ public final class Throughput {
                             new Options.Known("--shape", "only this load, from 1 on; 0 for all", 0, 0),
                             new Options.Known("--shards", "shards of a cluster; 0 for none", 0, 0),
                             new Options.Known(
-                                    "--replicas", "of each primary; 0 without shards: one server, no Sentinel", 2, 0),
-                            new Options.Known("--callers-loop", "1: callers of Lockstep may run the event loop", 0, 0)))
+                                    "--replicas", "of each primary; 0 without shards: one server, no Sentinel", 2, 0)))
             .toList();
 
-    private static final List<Sheet.Column> FIGURES = List.of(
-            new Sheet.Column("ops/s", 0, true),
-            new Sheet.Column("client CPU, µs/op", 1, false),
-            new Sheet.Column("servers' CPU, µs/op", 1, false));
+    private static final List<ResultTable.Column> FIGURES = List.of(
+            new ResultTable.Column("ops/s", 0, true),
+            new ResultTable.Column("client CPU, µs/op", 1, false),
+            new ResultTable.Column("servers' CPU, µs/op", 1, false));
 
     private Throughput() {}
 
@@ -37,41 +36,36 @@ public final class Throughput {
         run(Options.parse(Throughput.class, OPTIONS, arguments), System.out);
     }
 
-    /** As from the command line. */
     static Evidence run(PrintStream out, String... arguments) throws InterruptedException, IOException {
         return run(Options.read(Throughput.class, OPTIONS, arguments), out);
     }
 
-    /** Starts the servers and all clients, compares them under every load, and stops all of it. */
     private static Evidence run(Options options, PrintStream out) throws InterruptedException, IOException {
         Servers servers = new Servers(options.number("--shards"), options.number("--replicas"));
         try (LocalDeployment deployment = servers.start();
-                Lockstep cache = Lockstep.builder(Servers.patient(deployment).build())
-                        .callerRunsLoop(options.number("--callers-loop") == 1)
-                        .connect();
-                Peers peers = servers.peers(deployment)) {
+                Lockstep cache =
+                        Lockstep.builder(Servers.patient(deployment).build()).connect();
+                OtherClients peers = servers.peers(deployment)) {
             Evidence evidence = new Evidence(
                     "throughput-" + servers.kind(),
                     "GET and SET in turn, values of 100 bytes, 10,000 keys; " + deployment.serverVersion() + ", "
                             + servers,
                     options,
                     out);
-            List<Contender> contenders = new ArrayList<>();
-            contenders.add(LettuceCalls.contender("Lockstep", cache.primary()));
-            contenders.addAll(peers.contenders());
+            List<Contender> contenders = peers.beside(cache);
             Keys keys = new Keys();
             keys.fill(contenders.get(0).calls().apply(1));
             Load load = new Load(keys);
             Duration time = Duration.ofMillis(options.number("--millis"));
-            // A lone caller would take minutes to have all of it compiled.
+            // Warm up under the busiest load: with a single caller, the JIT compiler would take minutes.
             Turns.take(
                     contenders,
                     options.number("--warmups"),
                     0,
-                    contender -> load.run(contender, Shape.BUSIEST, time).figures());
+                    contender -> load.run(contender, LoadShape.BUSIEST, time).figures());
             List<Contender> withBatches = new ArrayList<>(contenders);
             withBatches.add(1, new Contender("Lockstep, a batch", window -> new BatchCalls(cache.primary(), window)));
-            for (Shape shape : Shape.on(servers, options.number("--shape"))) {
+            for (LoadShape shape : LoadShape.on(servers, options.number("--shape"))) {
                 evidence.compare(
                         shape.name(),
                         FIGURES,

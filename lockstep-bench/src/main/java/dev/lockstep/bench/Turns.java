@@ -7,23 +7,19 @@ import java.util.Map;
 
 /** Contenders that take turns in short rounds of one run. */
 final class Turns {
-    /* The machine's mood changes more from minute to minute than the clients differ. So all take turns, a different one
-     * begins each time, and what counts is the median of the ratios of one round, never a quotient of figures from different
-     * times. */
+    /* The machine's speed varies more from minute to minute than the clients differ. So all take turns, and a different one starts
+     * each round. A ratio compares figures of the same rounds, never figures from different times. */
 
     private Turns() {}
 
-    /** One round of one contender. */
+    /** Runs one round of one contender, and returns its figures. */
     interface Play<C> {
-        /** Its figures. */
         double[] play(C contender) throws InterruptedException;
     }
 
     /**
-     * Plays all rounds.
-     *
-     * @param warmups rounds of each that go before and are not counted
-     * @return what each did, round by round, in the order of {@code contenders}
+     * @param warmups uncounted rounds before the counted ones
+     * @return the figures of each contender, round by round, in the order of {@code contenders}
      */
     static <C> Map<C, List<double[]>> take(List<C> contenders, int warmups, int rounds, Play<C> play)
             throws InterruptedException {

@@ -14,7 +14,7 @@ final class Worker implements Runnable {
 
     private final Contender contender;
     private final Keys keys;
-    private final Shape shape;
+    private final LoadShape shape;
     private final BooleanSupplier running;
     private final AtomicReference<@Nullable Throwable> failure;
     private final AtomicLong answered = new AtomicLong(); // written by one thread at a time
@@ -22,7 +22,7 @@ final class Worker implements Runnable {
     Worker(
             Contender contender,
             Keys keys,
-            Shape shape,
+            LoadShape shape,
             BooleanSupplier running,
             AtomicReference<@Nullable Throwable> failure) {
         this.contender = contender;
@@ -32,7 +32,7 @@ final class Worker implements Runnable {
         this.failure = failure;
     }
 
-    /** How many calls were answered right; exact once the thread has ended. */
+    /** How many calls got the right reply; exact once the thread has ended. */
     long answered() {
         return answered.get();
     }
@@ -60,21 +60,18 @@ final class Worker implements Runnable {
         var random = ThreadLocalRandom.current();
         long count = 0;
         while (running.getAsBoolean()) {
-            String key = keys.any(random);
-            if (!isWrite(count)) {
-                String reply = calls.get(key);
-                if (!keys.value().equals(reply)) {
-                    throw wrong("GET", reply);
-                }
-            } else {
-                String reply = calls.set(key, keys.value());
-                if (!"OK".equals(reply)) {
-                    throw wrong("SET", reply);
-                }
-            }
+            call(calls, keys, keys.any(random), isWrite(count));
             count++;
         }
         answered.set(count);
+    }
+
+    /** Makes one blocking SET or GET, and throws if the reply is wrong. */
+    static void call(Calls calls, Keys keys, String key, boolean set) {
+        String reply = set ? calls.set(key, keys.value()) : calls.get(key);
+        if (!(set ? "OK" : keys.value()).equals(reply)) {
+            throw wrong(set ? "SET" : "GET", reply);
+        }
     }
 
     private void readMany(Calls calls) {

@@ -1,4 +1,4 @@
-/** Benchmarks of the client beside its peers, each a whole process that a reader can run. Not published. */
+/** Benchmarks of Lockstep beside other clients. Each is a program that a reader can run. They are not published. */
 @NullMarked
 package dev.lockstep.bench;
 

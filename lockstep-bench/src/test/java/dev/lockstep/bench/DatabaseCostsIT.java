@@ -29,16 +29,16 @@ class DatabaseCostsIT {
                 "--warmups",
                 "1");
 
-        assertThat(evidence.sheets()).hasSize(7);
-        assertThat(statements(evidence.sheets().get(0))).isEqualTo(List.of(0L, 0L, 0L, 0L));
-        assertThat(statements(evidence.sheets().get(2))).isEqualTo(List.of(3L, 2L, 1L, 1L));
-        assertThat(statements(evidence.sheets().get(4))).isEqualTo(List.of(3L, 1L, 1L, 1L));
+        assertThat(evidence.tables()).hasSize(7);
+        assertThat(statements(evidence.tables().get(0))).isEqualTo(List.of(0L, 0L, 0L, 0L));
+        assertThat(statements(evidence.tables().get(2))).isEqualTo(List.of(3L, 2L, 1L, 1L));
+        assertThat(statements(evidence.tables().get(4))).isEqualTo(List.of(3L, 1L, 1L, 1L));
         assertThat(text.toString(StandardCharsets.UTF_8)).contains("| write, 16 callers | ");
     }
 
-    /** Of one call, of each cache: rounded, since a few are asked now and then, whoever calls. */
-    private static List<Long> statements(Sheet sheet) {
-        return sheet.rounds().entrySet().stream()
+    /** The figure for one call of each cache. It is rounded, because a cache also sends a few background requests. */
+    private static List<Long> statements(ResultTable table) {
+        return table.rounds().entrySet().stream()
                 .map(Map.Entry::getValue)
                 .map(rounds -> Math.round(rounds.get(0)[STATEMENTS]))
                 .toList();

@@ -25,11 +25,11 @@ class FullCopyIT {
                 "--others",
                 "2000");
 
-        assertThat(evidence.sheets())
+        assertThat(evidence.tables())
                 .hasSize(1)
-                .allSatisfy(sheet -> assertThat(sheet.rounds())
+                .allSatisfy(table -> assertThat(table.rounds())
                         .hasSize(4)
-                        .allSatisfy((way, rounds) ->
+                        .allSatisfy((method, rounds) ->
                                 assertThat(rounds).hasSize(1).allMatch(figures -> figures[0] > 0 && figures[1] > 0)));
         assertThat(text.toString(StandardCharsets.UTF_8)).contains("| redis-replicator | ");
     }

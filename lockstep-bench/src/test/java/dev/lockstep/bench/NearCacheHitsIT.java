@@ -25,9 +25,9 @@ class NearCacheHitsIT {
                 "--warmups",
                 "1");
 
-        assertThat(evidence.sheets())
+        assertThat(evidence.tables())
                 .hasSize(8)
-                .allSatisfy(sheet -> assertThat(sheet.rounds().values())
+                .allSatisfy(table -> assertThat(table.rounds().values())
                         .hasSize(2)
                         .allSatisfy(rounds -> assertThat(rounds).hasSize(2).allMatch(figures -> figures[0] > 0)));
         assertThat(text.toString(StandardCharsets.UTF_8))

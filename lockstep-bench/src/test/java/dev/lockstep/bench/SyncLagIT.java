@@ -27,9 +27,9 @@ class SyncLagIT {
                 "--rate",
                 "2000");
 
-        assertThat(evidence.sheets())
+        assertThat(evidence.tables())
                 .hasSize(1)
-                .allSatisfy(sheet -> assertThat(sheet.rounds())
+                .allSatisfy(table -> assertThat(table.rounds())
                         .containsOnlyKeys("Lockstep", "REPLICAOF")
                         .allSatisfy((follower, rounds) ->
                                 assertThat(rounds).hasSize(2).allMatch(figures -> figures[0] > 0 && figures[1] > 0)));

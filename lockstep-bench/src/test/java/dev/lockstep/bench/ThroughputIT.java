@@ -22,12 +22,12 @@ class ThroughputIT {
 
     @Test
     void everyLoadRunsWithoutAFailedCallAndFillsItsTable() throws Exception {
-        assertThat(tables(Shape.ALL.size(), "--replicas", "2")).contains("| 4 threads, 256 in flight | ");
+        assertThat(tables(LoadShape.ALL.size(), "--replicas", "2")).contains("| 4 threads, 256 in flight | ");
     }
 
     @Test
     void onAClusterToo() throws Exception {
-        assertThat(tables(Shape.ALL.size() + 2, "--shards", "3", "--replicas", "0"))
+        assertThat(tables(LoadShape.ALL.size() + 2, "--shards", "3", "--replicas", "0"))
                 .contains("| 4 threads, 256 in flight | ", "| 8 threads, MGET of 100 keys | ");
     }
 
@@ -50,13 +50,13 @@ class ThroughputIT {
         Evidence evidence =
                 Throughput.run(new PrintStream(text, true, StandardCharsets.UTF_8), arguments.toArray(String[]::new));
 
-        assertThat(evidence.sheets()).hasSize(loads).allSatisfy(sheet -> {
+        assertThat(evidence.tables()).hasSize(loads).allSatisfy(table -> {
             List<String> contenders = new ArrayList<>(List.of("Lockstep", "Lettuce", "Redisson", "Jedis"));
-            if (sheet.load().contains("in flight")) {
+            if (table.load().contains("in flight")) {
                 contenders.add("Lockstep, a batch");
             }
-            assertThat(sheet.rounds()).containsOnlyKeys(contenders.toArray(String[]::new));
-            assertThat(sheet.rounds().values())
+            assertThat(table.rounds()).containsOnlyKeys(contenders.toArray(String[]::new));
+            assertThat(table.rounds().values())
                     .allSatisfy(rounds -> assertThat(rounds)
                             .hasSize(2)
                             .allMatch(figures -> figures[0] > 0 && Double.isFinite(figures[0])));

@@ -9,44 +9,43 @@ import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
 /**
- * What a process that copies tells of itself when it ends.
+ * The time and memory that a copying process reports when it ends.
  *
  * @param began when its main method began, in milliseconds since 1970
- * @param millis from then on
- * @param cpuMillis of processor time, from the start of the process
- * @param peakKilobytes of memory that it had at most
+ * @param millis its running time since then
+ * @param cpuMillis its CPU time since the start of the process
+ * @param peakKilobytes its peak memory
  */
-record OwnUse(long began, long millis, long cpuMillis, long peakKilobytes) {
+record ProcessUsage(long began, long millis, long cpuMillis, long peakKilobytes) {
 
     private static final Pattern LINE =
             Pattern.compile("began=(\\d+) millis=(\\d+) cpuMillis=(\\d+) peakKilobytes=(\\d+)");
     private static final Pattern PEAK = Pattern.compile("VmHWM:\\s*(\\d+) kB");
 
-    /** Of this process, until now. */
-    static OwnUse since(long began) throws IOException {
+    static ProcessUsage since(long began) throws IOException {
         long now = System.currentTimeMillis();
         long cpu =
                 ManagementFactory.getPlatformMXBean(OperatingSystemMXBean.class).getProcessCpuTime();
         Matcher peak = PEAK.matcher(Files.readString(Path.of("/proc/self/status")));
-        return new OwnUse(began, now - began, cpu / 1_000_000, peak.find() ? Long.parseLong(peak.group(1)) : 0);
+        return new ProcessUsage(began, now - began, cpu / 1_000_000, peak.find() ? Long.parseLong(peak.group(1)) : 0);
     }
 
-    /** Reads what one said, whatever else it said. */
-    static OwnUse parse(String said) {
+    /** Finds the usage line in the output of a process. */
+    static ProcessUsage parse(String said) {
         Matcher line = LINE.matcher(said);
         if (!line.find()) {
             throw new IllegalStateException("A process did not say what it used: " + said);
         }
-        return new OwnUse(
+        return new ProcessUsage(
                 Long.parseLong(line.group(1)),
                 Long.parseLong(line.group(2)),
                 Long.parseLong(line.group(3)),
                 Long.parseLong(line.group(4)));
     }
 
-    /** @param asked when it was started, in milliseconds since 1970 */
-    CopyWay.Taken taken(long asked) {
-        return new CopyWay.Taken(millis / 1e3, (began - asked) / 1e3, cpuMillis / 1e3, peakKilobytes / 1024.0);
+    /** @param asked when the process was launched, in milliseconds since 1970 */
+    CopyMethod.Cost taken(long asked) {
+        return new CopyMethod.Cost(millis / 1e3, (began - asked) / 1e3, cpuMillis / 1e3, peakKilobytes / 1024.0);
     }
 
     @Override

@@ -9,8 +9,8 @@ import org.redisson.api.options.LocalCachedMapOptions;
 import org.redisson.client.codec.StringCodec;
 import org.redisson.config.Config;
 
-/** Redisson on one server, with two maps that it keeps copies of in this process. */
-final class LocalCopies implements AutoCloseable {
+/** Redisson on one server, with two maps that it caches in this process. */
+final class RedissonLocalMaps implements AutoCloseable {
 
     static final String BY_OBJECT = "Redisson RLocalCachedMap, LRU and age, looked up by the object";
     static final String IN_CAFFEINE = "Redisson RLocalCachedMap, kept in Caffeine, size and age";
@@ -19,7 +19,7 @@ final class LocalCopies implements AutoCloseable {
     private final RLocalCachedMap<String, String> byObject;
     private final RLocalCachedMap<String, String> inCaffeine;
 
-    LocalCopies(LocalServer server, int entries) {
+    RedissonLocalMaps(LocalServer server, int entries) {
         Config config = new Config();
         config.useSingleServer()
                 .setAddress("redis://" + server.host() + ":" + server.port())
@@ -38,7 +38,7 @@ final class LocalCopies implements AutoCloseable {
                 .timeToLive(Duration.ofMinutes(10));
     }
 
-    /** Has both maps hold these keys, here and on the server. */
+    /** Puts these keys into both maps, locally and on the server. */
     void fill(String[] keys) {
         for (String key : keys) {
             byObject.fastPut(key, "value of " + key);

@@ -12,19 +12,18 @@ import java.util.concurrent.CompletionStage;
 import redis.clients.jedis.Jedis;
 
 /**
- * One way to write so that replicas hold it.
+ * A method of writing a value so that replicas hold it.
  *
- * @param threads how many threads make the writes of so many writers
- * @param write one write of a writer; complete when replicas hold it
+ * @param threads how many threads the writers share
+ * @param write makes one write, which completes when the replicas hold it
  * @param end closes its connections
  */
-record DurableWay(String name, int threads, Write write, Runnable end) {
+record WriteMethod(String name, int threads, Write write, Runnable end) {
 
     private static final long PATIENCE_MILLIS = 5_000;
     private static final int FEW = 4;
     private static final CompletionStage<?> DONE = CompletableFuture.completedFuture(null);
 
-    /** One write. */
     interface Write {
         CompletionStage<?> of(int writer, String key, String value);
     }
@@ -33,14 +32,14 @@ record DurableWay(String name, int threads, Write write, Runnable end) {
         return Math.min(FEW, writers);
     }
 
-    static DurableWay lockstep(String name, View<String, String> view, int writers) {
+    static WriteMethod lockstep(String name, View<String, String> view, int writers) {
         var commands = view.async();
-        return new DurableWay(name, few(writers), (writer, key, value) -> commands.set(key, value), () -> {});
+        return new WriteMethod(name, few(writers), (writer, key, value) -> commands.set(key, value), () -> {});
     }
 
-    static DurableWay blockingLockstep(String name, View<String, String> view, int writers) {
+    static WriteMethod blockingLockstep(String name, View<String, String> view, int writers) {
         var commands = view.sync();
-        return new DurableWay(
+        return new WriteMethod(
                 name,
                 writers,
                 (writer, key, value) -> {
@@ -50,12 +49,12 @@ record DurableWay(String name, int threads, Write write, Runnable end) {
                 () -> {});
     }
 
-    static DurableWay jedis(int port, int writers, int replicas) {
+    static WriteMethod jedis(int port, int writers, int replicas) {
         List<Jedis> connections = new ArrayList<>();
         for (int i = 0; i < writers; i++) {
             connections.add(new Jedis("127.0.0.1", port, (int) PATIENCE_MILLIS));
         }
-        return new DurableWay(
+        return new WriteMethod(
                 "Jedis, a thread and a connection per writer, SET then WAIT",
                 writers,
                 (writer, key, value) -> {
@@ -67,23 +66,23 @@ record DurableWay(String name, int threads, Write write, Runnable end) {
                 () -> connections.forEach(Jedis::close));
     }
 
-    static DurableWay lettuce(int port, int writers, int replicas) {
+    static WriteMethod lettuce(int port, int writers, int replicas) {
         RedisClient client = client(port);
         List<StatefulRedisConnection<String, String>> connections = new ArrayList<>();
         for (int i = 0; i < writers; i++) {
             connections.add(client.connect());
         }
-        return new DurableWay(
+        return new WriteMethod(
                 "Lettuce, async, a connection per writer, SET and WAIT in one pipeline",
                 few(writers),
                 (writer, key, value) -> setAndWait(connections.get(writer), replicas, key, value),
                 client::shutdown);
     }
 
-    static DurableWay sharedLettuce(int port, int writers, int replicas) {
+    static WriteMethod sharedLettuce(int port, int writers, int replicas) {
         RedisClient client = client(port);
         StatefulRedisConnection<String, String> connection = client.connect();
-        return new DurableWay(
+        return new WriteMethod(
                 "Lettuce, async, one shared connection, SET and WAIT per write",
                 few(writers),
                 (writer, key, value) -> setAndWait(connection, replicas, key, value),

@@ -6,18 +6,16 @@ import java.util.Map;
 import java.util.stream.IntStream;
 
 /**
- * What each contender did under one load, round by round. The first contender is ours.
+ * The figures of each contender under one load, round by round. The first contender is Lockstep.
  *
- * @param columns the figures of a round; the first is how many calls a second
- * @param rounds of each contender, in the order of the table, a figure for each column
+ * @param columns the figures of a round; the first is calls per second
+ * @param rounds the rounds of each contender in table order, each with one figure per column
  */
-record Sheet(String load, List<Column> columns, Map<String, List<double[]>> rounds) {
+record ResultTable(String load, List<Column> columns, Map<String, List<double[]>> rounds) {
 
     /**
-     * One figure.
-     *
      * @param decimals how many the table shows
-     * @param compared whether the ratio of ours to each other contender's is of interest
+     * @param compared whether the table shows the ratio of Lockstep's figure to each other contender's
      */
     record Column(String name, int decimals, boolean compared) {
 
@@ -34,7 +32,7 @@ record Sheet(String load, List<Column> columns, Map<String, List<double[]>> roun
         return Ratios.median(figures(contender, column).stream());
     }
 
-    /** Of ours to the contender's. */
+    /** Lockstep's figures divided by the contender's. */
     Ratios ratios(String contender, int column) {
         return Ratios.of(figures(ours(), column), figures(contender, column));
     }
@@ -51,12 +49,8 @@ record Sheet(String load, List<Column> columns, Map<String, List<double[]>> roun
         for (Column column : columns) {
             text.append(' ').append(column.name()).append(column.compared() ? " | ratio |" : " |");
         }
-        text.append("\n|---|")
-                .append("---|"
-                        .repeat(columns.size()
-                                + (int) columns.stream()
-                                        .filter(Column::compared)
-                                        .count()));
+        long ratios = columns.stream().filter(Column::compared).count();
+        text.append("\n|").append("---|".repeat(1 + columns.size() + (int) ratios));
         for (String contender : rounds.keySet()) {
             text.append("\n| ").append(contender).append(" |");
             IntStream.range(0, columns.size()).forEach(i -> {

@@ -1,5 +1,6 @@
 package dev.lockstep.bench;
 
+import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.LocalDeployment;
 import io.lettuce.core.AbstractRedisClient;
 import io.lettuce.core.RedisClient;
@@ -9,6 +10,7 @@ import io.lettuce.core.cluster.ClusterClientOptions;
 import io.lettuce.core.cluster.RedisClusterClient;
 import java.util.HashSet;
 import java.util.List;
+import java.util.stream.Stream;
 import org.redisson.Redisson;
 import org.redisson.api.RedissonClient;
 import org.redisson.client.codec.StringCodec;
@@ -19,10 +21,10 @@ import redis.clients.jedis.HostAndPort;
 import redis.clients.jedis.UnifiedJedis;
 
 /**
- * What a user would take instead, on one deployment: Lettuce with one connection that all threads share, Redisson and Jedis
- * with their pools. Defaults, but for what is said here.
+ * The other clients on one deployment: Lettuce with one connection that all threads share, and Redisson and Jedis with their pools.
+ * They use their defaults, except where this class changes them.
  */
-final class Peers implements AutoCloseable {
+final class OtherClients implements AutoCloseable {
 
     private static final int MOST_THREADS = 64;
 
@@ -31,7 +33,8 @@ final class Peers implements AutoCloseable {
     private final UnifiedJedis jedis;
     private final List<Contender> contenders;
 
-    private Peers(AbstractRedisClient lettuce, Contender throughLettuce, RedissonClient redisson, UnifiedJedis jedis) {
+    private OtherClients(
+            AbstractRedisClient lettuce, Contender throughLettuce, RedissonClient redisson, UnifiedJedis jedis) {
         this.lettuce = lettuce;
         this.redisson = redisson;
         this.jedis = jedis;
@@ -42,13 +45,13 @@ final class Peers implements AutoCloseable {
                 new Contender("Jedis", window -> new JedisCalls(jedis, window)));
     }
 
-    /** On one server, or on the primary of a Sentinel group. */
-    static Peers onOneShard(LocalDeployment servers) {
+    /** Connects to one server, or to the primary of a Sentinel group. */
+    static OtherClients onOneShard(LocalDeployment servers) {
         RedisClient lettuce = RedisClient.create(servers.uri());
         var connection = lettuce.connect();
         Config config = new Config().setCodec(StringCodec.INSTANCE);
         config.useSingleServer().setAddress(url(primary(servers)));
-        return new Peers(
+        return new OtherClients(
                 lettuce,
                 LettuceCalls.contender("Lettuce", connection.sync(), connection.async()),
                 Redisson.create(config),
@@ -58,8 +61,10 @@ final class Peers implements AutoCloseable {
                         .build());
     }
 
-    /** On a cluster. Lettuce's timeouts are on, as they are by default elsewhere; Redisson reads from primaries, as all do. */
-    static Peers onCluster(LocalDeployment servers) {
+    /**
+     * Connects to a cluster. Lettuce's timeouts are on, which is its default elsewhere. Redisson reads from primaries like the rest.
+     */
+    static OtherClients onCluster(LocalDeployment servers) {
         List<HostAndPort> nodes = servers.dataNodes().stream()
                 .map(node -> new HostAndPort(node.host(), node.port()))
                 .toList();
@@ -73,8 +78,8 @@ final class Peers implements AutoCloseable {
         Config config = new Config().setCodec(StringCodec.INSTANCE);
         config.useClusterServers()
                 .setReadMode(ReadMode.MASTER)
-                .addNodeAddress(nodes.stream().map(Peers::url).toArray(String[]::new));
-        return new Peers(
+                .addNodeAddress(nodes.stream().map(OtherClients::url).toArray(String[]::new));
+        return new OtherClients(
                 lettuce,
                 LettuceCalls.contender("Lettuce", connection.sync(), connection.async()),
                 Redisson.create(config),
@@ -92,7 +97,7 @@ final class Peers implements AutoCloseable {
         return "redis://" + node;
     }
 
-    /** A connection for each thread that may call, instead of 8. */
+    /** Allows one connection for each calling thread, instead of 8. */
     private static ConnectionPoolConfig pool() {
         var pool = new ConnectionPoolConfig();
         pool.setMaxTotal(MOST_THREADS);
@@ -100,8 +105,10 @@ final class Peers implements AutoCloseable {
         return pool;
     }
 
-    List<Contender> contenders() {
-        return contenders;
+    /** Lockstep's primary view first, and then these clients. */
+    List<Contender> beside(Lockstep cache) {
+        return Stream.concat(Stream.of(LettuceCalls.contender("Lockstep", cache.primary())), contenders.stream())
+                .toList();
     }
 
     @Override
