@@ -1,0 +1,100 @@
+package dev.lockstep.bench;
+
+import dev.lockstep.client.Lockstep;
+import dev.lockstep.local.LocalDeployment;
+import java.io.PrintStream;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.Callable;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.locks.LockSupport;
+import java.util.stream.Stream;
+
+/**
+ * Latency of blocking calls at a {@link FixedRate}, through Lockstep, Lettuce, Redisson and Jedis, against one server.
+ *
+ * <p>Prints a Markdown table for each rate. The clients take {@link Turns}.
+ */
+public final class Latency {
+    private static final int THREADS = 16;
+    private static final List<Options.Known> OPTIONS = Stream.concat(
+                    Options.rounds(10, 1_000, 1).stream(),
+                    Stream.of(new Options.Known("--rate", "calls per second; 0 for 1,000 and 10,000", 0, 0)))
+            .toList();
+
+    private final Keys keys = new Keys();
+    private final ExecutorService pool = Executors.newFixedThreadPool(THREADS);
+    private final Options options;
+
+    private Latency(Options options) {
+        this.options = options;
+    }
+
+    public static void main(String... arguments) throws InterruptedException {
+        new Latency(Options.parse(Latency.class, OPTIONS, arguments)).measure(System.out);
+    }
+
+    static void run(PrintStream out, String... arguments) throws InterruptedException {
+        new Latency(Options.read(Latency.class, OPTIONS, arguments)).measure(out);
+    }
+
+    private void measure(PrintStream out) throws InterruptedException {
+        Servers servers = new Servers(0, 0);
+        try (LocalDeployment deployment = servers.start();
+                Lockstep cache =
+                        Lockstep.builder(Servers.patient(deployment).build()).connect();
+                OtherClients peers = servers.peers(deployment)) {
+            out.println("GET and SET in turn from " + THREADS + " threads, values of 100 bytes, 10,000 keys; "
+                    + deployment.serverVersion() + ", " + servers + "; " + options.rounds() + ".");
+            List<Contender> contenders = peers.beside(cache);
+            keys.fill(contenders.get(0).calls().apply(1));
+            warmUp(contenders);
+            int only = options.number("--rate");
+            for (int rate : only == 0 ? List.of(1_000, 10_000) : List.of(only)) {
+                Map<String, List<double[]>> rounds = new LinkedHashMap<>();
+                Turns.take(contenders, options.number("--warmups"), options.number("--rounds"), one -> round(one, rate))
+                        .forEach((contender, its) -> rounds.put(contender.name(), its));
+                out.print("\n" + new LatencyTable(rate, rounds).markdown());
+            }
+        } finally {
+            pool.shutdownNow();
+        }
+    }
+
+    /** Calls at full speed, because at a low rate the JIT compiler would take minutes. This also fills the clients' pools. */
+    private void warmUp(List<Contender> contenders) throws InterruptedException {
+        Load load = new Load(keys);
+        LoadShape shape = new LoadShape("the warm-up", THREADS, 1, 1);
+        Duration time = Duration.ofMillis(options.number("--millis"));
+        Turns.take(
+                contenders,
+                2 * options.number("--warmups"),
+                0,
+                one -> load.run(one, shape, time).figures());
+    }
+
+    private double[] round(Contender contender, int rate) throws InterruptedException {
+        int count = Math.toIntExact(Math.max(1, (long) rate * options.number("--millis") / 1_000));
+        FixedRate schedule = new FixedRate(rate, count, System::nanoTime, LockSupport::parkNanos);
+        Callable<Object> thread = Executors.callable(() -> {
+            try (Calls calls = contender.calls().apply(1)) {
+                schedule.work(i -> Worker.call(calls, keys, keys.any(ThreadLocalRandom.current()), i % 2 == 1));
+            }
+        });
+        try {
+            for (Future<Object> ended : pool.invokeAll(Collections.nCopies(THREADS, thread))) {
+                ended.get();
+            }
+        } catch (ExecutionException e) {
+            throw new IllegalStateException(contender.name() + " failed at " + rate + " calls/s", e);
+        }
+        return schedule.micros();
+    }
+}

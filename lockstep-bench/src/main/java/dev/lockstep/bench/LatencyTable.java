@@ -1,0 +1,74 @@
+package dev.lockstep.bench;
+
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.stream.DoubleStream;
+
+/**
+ * The latencies of each client at one rate. The first client is Lockstep.
+ *
+ * @param rounds each client's rounds, each with the microseconds of its calls in the order of the schedule
+ */
+record LatencyTable(int perSecond, Map<String, List<double[]>> rounds) {
+    private static final List<Integer> PER_MILLE = List.of(500, 990, 999);
+
+    /** A client has not kept up in a round if the last call ends later than due by more than this share of the round. */
+    private static final double BEHIND = 0.05;
+
+    /** The percentiles cover all rounds together, because one round has too few calls for 99.9%. */
+    String markdown() {
+        List<double[]> ours = rounds.values().iterator().next();
+        StringBuilder text = new StringBuilder(format("| %,d calls/s |", perSecond))
+                .append(" median, µs | ratio | 99%, µs | ratio | 99.9%, µs | ratio |\n|---|---|---|---|---|---|---|\n");
+        StringBuilder behind = new StringBuilder();
+        boolean first = true;
+        for (Map.Entry<String, List<double[]>> client : rounds.entrySet()) {
+            List<double[]> its = client.getValue();
+            text.append("| ").append(client.getKey()).append(" |");
+            for (int perMille : PER_MILLE) {
+                double figure = ofAll(its, perMille);
+                Ratios ratios = Ratios.of(ofEach(ours, perMille), ofEach(its, perMille));
+                text.append(format(
+                        " %,.0f | %s |", figure, first ? "" : ratios.withRange(ofAll(ours, perMille) / figure)));
+            }
+            text.append('\n');
+            first = false;
+            long late = its.stream().filter(this::isBehind).count();
+            if (late > 0) {
+                behind.append(format(" **%s did not keep up** in %d of %d rounds.", client.getKey(), late, its.size()));
+            }
+        }
+        int calls = ours.stream().mapToInt(round -> round.length).sum();
+        return text
+                + format(
+                        "\nEach client made %,d calls, so %,d of them lie above its 99.9%% figure.",
+                        calls, calls / 1_000)
+                + (behind.isEmpty() ? " Every client kept up with the rate." : behind) + "\n";
+    }
+
+    private boolean isBehind(double[] round) {
+        return round[round.length - 1] > BEHIND * round.length * 1e6 / perSecond;
+    }
+
+    private static double ofAll(List<double[]> rounds, int perMille) {
+        return percentile(rounds.stream().flatMapToDouble(Arrays::stream), perMille);
+    }
+
+    private static List<Double> ofEach(List<double[]> rounds, int perMille) {
+        return rounds.stream()
+                .map(round -> percentile(Arrays.stream(round), perMille))
+                .toList();
+    }
+
+    /** The lowest latency that this share of the calls does not exceed. */
+    private static double percentile(DoubleStream micros, int perMille) {
+        double[] sorted = micros.sorted().toArray();
+        return sorted[(int) (((long) sorted.length * perMille - 1) / 1_000)];
+    }
+
+    private static String format(String pattern, Object... values) {
+        return String.format(Locale.ROOT, pattern, values);
+    }
+}
