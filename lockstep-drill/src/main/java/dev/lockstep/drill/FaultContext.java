@@ -1,0 +1,32 @@
+package dev.lockstep.drill;
+
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalServer;
+import java.util.List;
+import java.util.Set;
+import java.util.function.LongSupplier;
+
+/**
+ * What a fault works with: the servers, their observed state, and the slots of the workload's keys.
+ *
+ * @param keySlots the slots in which the workload has keys
+ * @param clock nanoseconds since the first call
+ */
+record FaultContext(
+        LocalDeployment deployment,
+        ObservedShards observed,
+        Placement placement,
+        Set<Integer> keySlots,
+        LongSupplier clock) {
+
+    /** The present or last primary of a shard. */
+    LocalServer primary(int shard) {
+        return deployment.server(String.valueOf(observed.shard(shard).primary()));
+    }
+
+    List<LocalServer> named(List<String> names) {
+        return deployment.dataNodes().stream()
+                .filter(node -> names.contains(node.name()))
+                .toList();
+    }
+}

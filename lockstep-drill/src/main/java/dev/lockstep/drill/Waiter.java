@@ -1,0 +1,54 @@
+package dev.lockstep.drill;
+
+import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CompletionException;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
+
+/**
+ * Waits for conditions, with a time limit.
+ *
+ * @param clock nanoseconds since some moment
+ */
+record Waiter(LongSupplier clock) {
+
+    private static final long LOOK_MILLIS = 20;
+
+    /** Returns whether the condition became true in time. A check that throws counts as false. */
+    boolean holdsWithin(BooleanSupplier condition, Duration bound) throws InterruptedException {
+        long until = clock.getAsLong() + bound.toNanos();
+        while (!isSo(condition)) {
+            if (clock.getAsLong() >= until) {
+                return false;
+            }
+            TimeUnit.MILLISECONDS.sleep(LOOK_MILLIS);
+        }
+        return true;
+    }
+
+    /** @throws IllegalStateException if the condition does not become true in time; the message includes {@code what} */
+    void await(BooleanSupplier condition, Duration bound, String what) throws InterruptedException {
+        if (!holdsWithin(condition, bound)) {
+            throw new IllegalStateException("Not within " + DrillSettings.text(bound) + ": " + what);
+        }
+    }
+
+    /** Waits for the result, and throws a runtime exception of the task unwrapped. */
+    static <T> T join(CompletableFuture<T> task) {
+        try {
+            return task.join();
+        } catch (CompletionException e) {
+            throw e.getCause() instanceof RuntimeException why ? why : e;
+        }
+    }
+
+    private static boolean isSo(BooleanSupplier condition) {
+        try {
+            return condition.getAsBoolean();
+        } catch (RuntimeException e) {
+            return false; // during a failover there may be no server to ask
+        }
+    }
+}
