@@ -72,7 +72,7 @@ final class TrackedSimulation implements TrackingPeriod.Shard {
     }
 
     private record Read(
-            int key, Tracked<Integer> place, long askedAt, TrackingPeriod era, int moves, int[] answer, long[] ttl) {}
+            int key, Tracked<Integer> place, long askedAt, TrackingPeriod period, int moves, int[] answer, long[] ttl) {}
 
     /** A batch ends with the question where the primary stands. */
     private record Batch(List<Read> reads, long askedAt) {}
@@ -96,9 +96,9 @@ final class TrackedSimulation implements TrackingPeriod.Shard {
     private final Random random;
     private final Bug bug;
     private final HistoryGraph histories = new HistoryGraph();
-    private final AtomicLong statements = new AtomicLong();
+    private final AtomicLong reports = new AtomicLong();
     private final ConcurrentHashMap<Object, Tracked<Integer>> kept = new ConcurrentHashMap<>();
-    private final Shelf<Integer> shelf = new Shelf<>(kept, statements);
+    private final Shelf<Integer> shelf = new Shelf<>(kept, reports);
     private final List<List<Ack>> acks = new ArrayList<>();
     private final Map<Integer, Long> expiryOf = new HashMap<>();
     private final Set<Integer> lost = new HashSet<>();
@@ -351,22 +351,22 @@ final class TrackedSimulation implements TrackingPeriod.Shard {
         requests.clear();
         replies.clear();
         believed.tracked.clear();
-        tracking = new Tracking(this, statements);
+        tracking = new Tracking(this, reports);
     }
 
     /** One that is not known to be worth anything is asked for again; now and then one that is on its way, too. */
     private void miss(int key) {
         Tracked<Integer> found = kept.get(key);
         boolean asked = found != null && found.value() == null;
-        if (asked ? random.nextInt(8) == 0 : found == null || !found.holds(now, statements.get(), null)) {
+        if (asked ? random.nextInt(8) == 0 : found == null || !found.holds(now, reports.get(), null)) {
             read(key);
         }
     }
 
     private void read(int key) {
         Tracked<Integer> place = shelf.reserve(key);
-        TrackingPeriod era = tracking == null ? new TrackingPeriod(this) : tracking.period();
-        requests.add(new Batch(List.of(new Read(key, place, now, era, moves, new int[1], new long[1])), now));
+        TrackingPeriod period = tracking == null ? new TrackingPeriod(this) : tracking.period();
+        requests.add(new Batch(List.of(new Read(key, place, now, period, moves, new int[1], new long[1])), now));
     }
 
     private void beat() {
@@ -432,7 +432,7 @@ final class TrackedSimulation implements TrackingPeriod.Shard {
     private ReuseTerms terms(Read read) {
         boolean expires = read.ttl[0] != Long.MAX_VALUE && bug != Bug.IGNORES_THE_TIME_TO_LIVE;
         return new ReuseTerms(
-                read.era,
+                read.period,
                 expires ? read.askedAt + read.ttl[0] : Long.MAX_VALUE / 2,
                 bug == Bug.IGNORES_MOVES ? -1 : 0,
                 read.moves,
@@ -440,7 +440,7 @@ final class TrackedSimulation implements TrackingPeriod.Shard {
                 bug == Bug.IGNORES_THE_LEASE ? Long.MAX_VALUE / 2 : LEASE,
                 bug == Bug.IGNORES_THE_SESSION
                         ? null
-                        : (statement, bucket) -> isCovered(statement.position(), statement.lineage()));
+                        : (report, bucket) -> isCovered(report.position(), report.lineage()));
     }
 
     /** On the caller's thread, perhaps much later. */
@@ -479,7 +479,7 @@ final class TrackedSimulation implements TrackingPeriod.Shard {
         for (Ack ack : acks.get(key)) {
             acked = ack.at <= now - LEASE && !lost.contains(ack.version) ? Math.max(acked, ack.version) : acked;
         }
-        long number = bug == Bug.IGNORES_THE_ORDER_OF_LOOKUPS ? Long.MAX_VALUE : statements.get();
+        long number = bug == Bug.IGNORES_THE_ORDER_OF_LOOKUPS ? Long.MAX_VALUE : reports.get();
         lookups.add(new Lookup(key, now, number, kept.get(key), required[key], acked));
     }
 

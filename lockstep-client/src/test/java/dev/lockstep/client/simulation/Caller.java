@@ -195,7 +195,8 @@ final class Caller {
             case BLPOP -> commands.dispatch(CommandType.BLPOP, new ValueListOutput<>(TEXT), arguments.add("0.02"));
             case NEAR_GET -> {
                 Tracked<String> hit = nearCache.current(operation.keys.get(0));
-                yield hit == null ? nearCache.read(operation.keys.get(0)) : CompletableFuture.completedFuture(hit.value());
+                operation.hit = hit != null;
+yield hit == null ? nearCache.read(operation.keys.get(0)) : CompletableFuture.completedFuture(hit.value());
             }
         };
     }

@@ -38,7 +38,7 @@ final class Operation {
 
     boolean onWire;
     boolean metClusterDown;
-    boolean metAsk;
+    boolean hit;
 
     /** The last reply to it that has reached the client while the call was open. */
     Socket.Request reply;
@@ -59,7 +59,7 @@ final class Operation {
     void answered(Socket.Request request) {
         if (request.reply instanceof Commands.Error error) {
             metClusterDown |= error.text().startsWith("CLUSTERDOWN");
-            metAsk |= error.text().startsWith("ASK");
+            
         } else if (isOpen()) {
             reply = request;
         }

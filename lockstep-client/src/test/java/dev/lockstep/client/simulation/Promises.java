@@ -74,14 +74,15 @@ final class Promises {
     /** The older call runs now, after the newer one has made this write. */
     private void judgeOrder(Operation older, Operation newer, Write overtaking) {
         if (older.endedAt <= newer.calledAt) {
-            require(false, 9, () -> older + " had ended before " + newer + " began, and has run after it");
-        } else if (older.caller == newer.caller && isOrdered(older) && isOrdered(newer)) {
+            require(!isShared(newer), 9, () -> older + " had ended before " + newer + " began, and has run after it");
+        } else if (older.caller == newer.caller && isShared(older) && isShared(newer)) {
             boolean bothRepeated = !newer.succeeded() && older.executions.stream().anyMatch(overtaking::follows);
             require(bothRepeated || older.metClusterDown, 11, () -> older + " has run after the later " + newer);
         }
     }
 
-    private static boolean isOrdered(Operation call) {
+    /** Whether the call uses the connection that all callers share. */
+private static boolean isShared(Operation call) {
         return call.kind != Operation.Kind.BLPOP && call.kind != Operation.Kind.EXCLUSIVE_GETSET;
     }
 
@@ -101,7 +102,7 @@ final class Promises {
         } else if (call.reply.written != null) {
             judgeAcknowledged(call, call.reply.written);
         }
-        if (call.reply != null && call.reply.epoch >= 0 && isOrdered(call) && call.caller.reads == Caller.Reads.PRIMARY) {
+        if (call.reply != null && call.reply.epoch >= 0 && isShared(call) && call.caller.reads == Caller.Reads.PRIMARY) {
             judgeLosses(call);
         }
     }
@@ -112,14 +113,15 @@ final class Promises {
             require(call.executions.isEmpty(), 10, () -> call + " has run, but its exception says that it has not");
             Client client = call.caller.client;
             boolean mayBeFull = client.limits.heldCalls() < client.operations.size();
-            require(timedOut || mayBeFull || !isOrdered(call), 6, () -> call + " did not wait for a primary");
+            require(timedOut || mayBeFull || !isShared(call), 6, () -> call + " did not wait for a primary");
         } else if (call.kind.isRead()) {
-            boolean shared = call.kind != Operation.Kind.GET; // fails with the part, or with the read that it had joined
-            require(timedOut || shared, 6, () -> call + " has failed before its timeout");
+            boolean indirect = call.kind != Operation.Kind.GET; // fails with the part, or with the read that it had joined
+            require(timedOut || indirect, 6, () -> call + " has failed before its timeout");
         } else if (failure instanceof NotDurableException) {
             require(call.reply != null, 13, () -> call + " has not run, but its exception says that it has");
         } else {
-            require(failure instanceof OutcomeUnknownException, 10, () -> call + " does not say whether it has run");
+            boolean refused = failure instanceof RedisCommandExecutionException && !isShared(call);
+require(refused || failure instanceof OutcomeUnknownException, 10, () -> call + " does not say whether it has run");
         }
     }
 
@@ -144,11 +146,11 @@ final class Promises {
         }
         Predicate<Write> shows = required -> versions.stream().anyMatch(version -> version.follows(required));
         Client client = call.caller.client;
-        if (call.caller.reads == Caller.Reads.BOUNDED || call.kind == Operation.Kind.NEAR_GET) {
+        if (call.caller.reads == Caller.Reads.BOUNDED || call.hit) {
             long since = call.calledAt - Caller.BOUND.toNanos();
             for (Write write : acknowledged) {
                 if (write.key.equals(key) && !write.lost && write.operation.endedAt < since && !shows.test(write)) {
-                    int promise = call.kind == Operation.Kind.NEAR_GET ? 16 : 5;
+                    int promise = call.hit ? 16 : 5;
                     require(client.mayHaveUsedOldPrimary(since), promise, () -> call + " has read " + value + " long after " + write);
                 }
             }

@@ -91,6 +91,18 @@ final class Server {
         return version == null ? null : version.value;
     }
 
+    Write write(String key, String value, Operation operation) {
+        Write replaced = version(key);
+        // MIGRATE does not move a deletion, but a new version follows that deletion all the same.
+        for (Server primary : servers.primaries) {
+            Write other = primary.shard == shard || value(key) != null ? null : primary.version(key);
+            if (other != null && other.value == null && (replaced == null || other.at > replaced.at)) {
+                replaced = other;
+            }
+        }
+        return write(replaced, key, value, operation);
+    }
+
     Write write(Write replaced, String key, String value, Operation operation) {
         offset += backlog ? 10 : 0;
         Write write = new Write(this, replaced, key, value, operation, world.now());

@@ -43,7 +43,7 @@ final class Socket implements Connection {
         }
 
         void write(String key, String value) {
-            written = server.write(server.version(key), key, value, operation);
+            written = server.write(key, value, operation);
         }
 
         boolean blocksFor(double seconds) {

@@ -55,7 +55,7 @@ public final class TrackedLane implements TrackingPeriod.Shard {
     private @Nullable NodeLink link;
 
     @GuardedBy("this")
-    private @Nullable TrackedTraffic tenure;
+    private @Nullable TrackedTraffic traffic;
 
     @GuardedBy("this")
     private boolean opening;
@@ -110,7 +110,7 @@ public final class TrackedLane implements TrackingPeriod.Shard {
             NodeLink now = link;
             if (now != null && !now.address.equals(to)) {
                 left = now;
-                ended = tenure;
+                ended = traffic;
                 usable = null;
             } else if (now == null && to != null && !opening) {
                 connect(to);
@@ -136,7 +136,7 @@ public final class TrackedLane implements TrackingPeriod.Shard {
             up = made != null && made.greeting.role() == Role.PRIMARY && !made.isDead();
             if (made != null && up) {
                 link = made;
-                tenure = next;
+                traffic = next;
                 usable = made;
                 failures = 0;
             } else {
@@ -214,7 +214,7 @@ public final class TrackedLane implements TrackingPeriod.Shard {
             }
             usable = null;
             link = null;
-            tenure = null;
+            traffic = null;
             retryLater();
         }
     }

@@ -32,7 +32,7 @@ final class ReplicaLane {
     private final ShardContext shard;
     private final Replicas replicas;
     private volatile @Nullable NodeLink usable;
-    private volatile @Nullable ReplicaTraffic tenure;
+    private volatile @Nullable ReplicaTraffic traffic;
     private volatile boolean behind;
     private volatile @Nullable Position stuckAt;
     private volatile long probedAt;
@@ -100,7 +100,7 @@ final class ReplicaLane {
     }
 
     private @Nullable ReplicationInfo known() {
-        ReplicaTraffic of = tenure;
+        ReplicaTraffic of = traffic;
         return usable == null || of == null ? null : of.known();
     }
 
@@ -121,7 +121,7 @@ final class ReplicaLane {
     /** Asks the replica for its position, for the group commit. Sends one INFO at a time, and backs off while nothing changes. */
     void pursue() {
         NodeLink to = usable;
-        ReplicaTraffic of = tenure;
+        ReplicaTraffic of = traffic;
         if (to == null || of == null || !pursued.compareAndSet(false, true)) {
             return;
         }
@@ -143,7 +143,7 @@ final class ReplicaLane {
 
     private void probe() {
         NodeLink to = usable;
-        ReplicaTraffic of = tenure;
+        ReplicaTraffic of = traffic;
         long now = shard.scheduler.now();
         if (to != null && of != null && now - probedAt > PROBE_INTERVAL) {
             probedAt = now; // two threads may both probe, which does no harm
@@ -175,7 +175,7 @@ final class ReplicaLane {
             if (made != null && up) {
                 next.learn(made.greeting);
                 link = made;
-                tenure = next;
+                traffic = next;
                 usable = made;
                 failures = 0;
             } else if (wanted) {
@@ -249,7 +249,7 @@ final class ReplicaLane {
         synchronized (this) {
             if (link == from) {
                 link = null;
-                tenure = null;
+                traffic = null;
                 connect();
             }
         }

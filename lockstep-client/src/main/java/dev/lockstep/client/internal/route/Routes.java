@@ -58,7 +58,7 @@ public final class Routes {
     private final Limits limits;
     private final LinkOpener opener;
     private final Scheduler scheduler;
-    private final DispatchBarrier dispatches = new DispatchBarrier();
+    private final DispatchBarrier barrier = new DispatchBarrier();
     private final AtomicReferenceArray<@Nullable CallDestination> owners;
     /** The owner of each slot according to the topology. */
     private final AtomicReferenceArray<@Nullable ShardRoute> byTopology;
@@ -141,11 +141,11 @@ public final class Routes {
             any.submit(call);
             return;
         }
-        int stripe = dispatches.enter();
+        int stripe = barrier.enter();
         try {
             destination(Math.max(0, call.slot)).submit(call); // a call without a slot waits at slot 0
         } finally {
-            dispatches.leave(stripe);
+            barrier.leave(stripe);
         }
     }
 
@@ -160,11 +160,11 @@ public final class Routes {
 
     /** Where calls to a slot go now. */
     public CallDestination destination(int slot) {
-        CallDestination way = owners.get(slot);
-        if (way == null) {
+        CallDestination entry = owners.get(slot);
+        if (entry == null) {
             throw new IllegalStateException("Slot " + slot + " has no entry");
         }
-        return way;
+        return entry;
     }
 
     /** How many times the slot has begun to change its owner; 0 without a Redis Cluster. */
@@ -178,8 +178,8 @@ public final class Routes {
         if (!sharded()) {
             return shards.get(0);
         }
-        CallDestination way = destination(slot);
-        return way instanceof Crossing crossing ? crossing.opened() : (ShardRoute) way;
+        CallDestination entry = destination(slot);
+        return entry instanceof Crossing crossing ? crossing.opened() : (ShardRoute) entry;
     }
 
     /** A shard for a call that any shard can execute. Prefers a shard whose primary's lane is open. */
@@ -375,7 +375,7 @@ public final class Routes {
     private void begin(ShardRoute from, Map<Integer, Crossing> made) {
         changes.incrementAndGet();
         made.keySet().forEach(moves::incrementAndGet); // before any of them can open
-        await(dispatches.begin(), new Evacuation(from, made));
+        await(barrier.begin(), new Evacuation(from, made));
     }
 
     private void await(DispatchBarrier.Wait wait, Evacuation evacuation) {

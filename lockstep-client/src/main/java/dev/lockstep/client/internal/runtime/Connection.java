@@ -13,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  */
 public interface Connection {
 
-    /** @throws RejectedExecutionException if the event loop has ended */
+    /** Throws a {@code RejectedExecutionException} if the event loop has ended */
     void execute(Runnable task);
 
     boolean isEventLoop(Thread thread);
