@@ -175,15 +175,11 @@ public final class TrackedReads<K, V> implements AutoCloseable {
         if (other == null) {
             return read(key, askedAt).whenComplete((value, failure) -> {
                 underWay.remove(name, mine);
-                if (failure == null) {
-                    mine.answer.complete(value);
-                } else {
-                    mine.answer.completeExceptionally(failure);
-                }
+                end(mine.answer, value, failure);
             });
         }
         if (other.beganAt - askedAt > 0) {
-            return other.answer.thenApply(value -> value); // that read began after this call, so it is fresh enough
+            return join(other.answer, key, askedAt);
         }
         // The other read's value may be too old for this caller, or may not be kept. Then one of the waiting callers
         // reads again for all of them.
@@ -194,19 +190,45 @@ public final class TrackedReads<K, V> implements AutoCloseable {
                         : CompletableFuture.completedFuture(brought.value()));
     }
 
-    private CompletionStage<@Nullable V> read(K key, long askedAt) {
+    /** Takes the reply of a read that began after this call, and so is fresh enough. That read may have more time left, though. */
+    private CompletionStage<@Nullable V> join(CompletionStage<@Nullable V> other, K key, long askedAt) {
         AsyncCommand<K, ?, V> command = question.of(key);
-        Request request;
+        Call neverSent = call(command, askedAt);
+        if (neverSent != null) {
+            core.deadlines.add(neverSent);
+        }
+        other.whenComplete((value, failure) -> end(command, value, failure));
+        return command;
+    }
+
+    private void end(CompletableFuture<@Nullable V> read, @Nullable V value, @Nullable Throwable failure) {
+        if (failure == null) {
+            read.complete(value);
+        } else {
+            read.completeExceptionally(failure);
+        }
+    }
+
+    /** Null if the codec cannot encode the key. The command has failed then. */
+    private @Nullable Call call(AsyncCommand<K, ?, V> command, long askedAt) {
         try {
-            request = Request.of(command);
+            Request request = Request.of(command);
+            Call call = path.call(command, request, CommandTraits.of(command), core.routes.sharded() ? request.firstSlot() : -1);
+            call.deadline = askedAt + call.policy.timeoutNanos();
+            return call;
         } catch (NotSentException e) {
             command.completeExceptionally(e);
+            return null;
+        }
+    }
+
+    private CompletionStage<@Nullable V> read(K key, long askedAt) {
+        AsyncCommand<K, ?, V> command = question.of(key);
+        Call call = call(command, askedAt);
+        if (call == null) {
             return command;
         }
-        Call call = path.call(
-                command, request, CommandTraits.of(command), core.routes.sharded() ? request.firstSlot() : -1);
-        call.deadline = askedAt + call.policy.timeoutNanos();
-        if (closed || !survivesCodec(key, request)) {
+        if (closed || !survivesCodec(key, call.request)) {
             path.submit(call, null);
             return command.thenApply(question::answer);
         }

@@ -110,7 +110,7 @@ final class TrackedSimulation implements TrackingPeriod.Shard {
 
     // The client
     private Server believed = primary;
-    private Lineage lineage = new Lineage(primary.history, histories);
+    private Lineage lineage = new Lineage(new Position(primary.history, 0), histories);
     private @Nullable Tracking tracking;
     private final Deque<Object> requests = new ArrayDeque<>();
     private final Deque<Object> replies = new ArrayDeque<>();
@@ -460,7 +460,7 @@ final class TrackedSimulation implements TrackingPeriod.Shard {
             return;
         }
         believed = primary;
-        lineage = new Lineage(primary.history, histories);
+        lineage = new Lineage(new Position(primary.history, 0), histories);
         connect();
         positionUnknown = false;
         if (seenPosition != null && !lineage.survives(seenPosition)) {

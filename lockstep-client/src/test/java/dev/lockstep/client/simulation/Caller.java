@@ -99,9 +99,7 @@ final class Caller {
         world.later(world.upTo(5 * World.MILLIS), this::act);
     }
 
-    boolean isDone() {
-        return left <= 0 && open == 0;
-    }
+    
 
     private void act() {
         if (sight.session != null && world.oneIn(15)) {
@@ -202,8 +200,13 @@ yield hit == null ? nearCache.read(operation.keys.get(0)) : CompletableFuture.co
     }
 
     private void ended() {
-        if (--open == 0 && left > 0) {
+        if (--open > 0) {
+            return;
+        }
+        if (left > 0) {
             world.later(world.upTo(world.oneIn(3) ? 25 * World.MILLIS : 200 * World.MICROS), this::act);
+        } else {
+            simulation.busy--;
         }
     }
 

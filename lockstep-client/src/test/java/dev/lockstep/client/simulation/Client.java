@@ -122,10 +122,14 @@ final class Client implements LockstepListener {
         return operation;
     }
 
+    /** Whether a shard has had a failover that the client has not reported yet. */
+    boolean isBehind() {
+        return Arrays.stream(servers.primaries).anyMatch(primary -> primary.epoch != epochs[primary.shard]);
+    }
+
     /** Whether the client has followed a replaced primary at any time since then, while such a server could still act as one. */
     boolean mayHaveUsedOldPrimary(long since) {
-        boolean behind = Arrays.stream(servers.primaries).anyMatch(primary -> primary.epoch != epochs[primary.shard]);
-        return servers.everSplit && (behind || caughtUpAt >= since);
+        return servers.everSplit && (isBehind() || caughtUpAt >= since);
     }
 
     @Override

@@ -4,6 +4,7 @@ import dev.lockstep.client.LostWrites;
 import dev.lockstep.client.NotDurableException;
 import dev.lockstep.client.NotSentException;
 import dev.lockstep.client.OutcomeUnknownException;
+import io.lettuce.core.RedisCommandExecutionException;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -112,7 +113,8 @@ private static boolean isShared(Operation call) {
         if (failure instanceof NotSentException) {
             require(call.executions.isEmpty(), 10, () -> call + " has run, but its exception says that it has not");
             Client client = call.caller.client;
-            boolean mayBeFull = client.limits.heldCalls() < client.operations.size();
+            long open = client.operations.stream().filter(other -> other.endedAt >= world.now()).count();
+boolean mayBeFull = 2 * open > client.limits.heldCalls(); // an MGET may count twice
             require(timedOut || mayBeFull || !isShared(call), 6, () -> call + " did not wait for a primary");
         } else if (call.kind.isRead()) {
             boolean indirect = call.kind != Operation.Kind.GET; // fails with the part, or with the read that it had joined
@@ -161,7 +163,8 @@ require(refused || failure instanceof OutcomeUnknownException, 10, () -> call + 
         if (call.caller.reads == Caller.Reads.BOUNDED) {
             return;
         }
-        for (Sight.Seen seen : call.sight.seen.subList(0, call.seenBefore)) {
+        boolean mayReportLate = servers.demotedByHand || servers.moved.get(Servers.slotOf(key));
+for (Sight.Seen seen : call.sight.seen.subList(0, call.seenBefore)) {
             Write required = seen.version();
             if (required.key.equals(key) && !shows.test(required)) {
                 require(
@@ -169,7 +172,7 @@ require(refused || failure instanceof OutcomeUnknownException, 10, () -> call + 
                         required.operation != null && required.operation.sight == call.sight ? 1 : 2,
                         () -> call + " has read " + value + ", although its session had seen " + required + ", which is not lost");
                 require(
-                        call.sight.heardOfRollback(seen),
+                        call.sight.heardOfRollback(seen) || (mayReportLate && client.isBehind()),
                         4,
                         () -> call + " has read " + value + ", but no rollback was reported since its session saw " + required);
             }
@@ -180,13 +183,18 @@ require(refused || failure instanceof OutcomeUnknownException, 10, () -> call + 
     }
 
     private void judgeRepair(Operation call, String key, List<Write> versions) {
+        long deletedAfter = -1;
         for (Client.Loss loss : call.caller.client.losses) {
-            boolean older = loss.at() < call.calledAt && versions.get(versions.size() - 1).at < loss.at();
-            require(
-                    !older || loss.report().writes().stream().noneMatch(lost -> lost.repaired() && lost.keyText().equals(key)),
-                    14,
-                    () -> call + " has read " + versions.get(0) + ", which a repair should have deleted");
+            LostWrites report = loss.report();
+            if (report.forgotten() > 0 || report.confirmedToo()) {
+                deletedAfter = -1; // an earlier repair may be among the lost writes that the report cannot name
+            }
+            if (loss.at() < call.calledAt && report.writes().stream().anyMatch(lost -> lost.repaired() && lost.keyText().equals(key))) {
+                deletedAfter = loss.at();
+            }
         }
+        Write newest = versions.get(versions.size() - 1);
+        require(newest.at >= deletedAfter, 14, () -> call + " has read " + newest + ", which a repair should have deleted");
     }
 
     /** A primary has answered the call. The client must have reported each of its acknowledged writes that this primary lacks. */

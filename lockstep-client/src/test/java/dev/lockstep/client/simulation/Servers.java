@@ -37,7 +37,10 @@ final class Servers {
     /** Whether a server has ever acted as a primary after it was replaced. */
     boolean everSplit;
 
-    /** The slots that have begun to move. */
+    /** Whether a primary has become a replica without closing its connections, as after an operator's {@code REPLICAOF}. */
+boolean demotedByHand;
+
+/** The slots that have begun to move. */
     final BitSet moved = new BitSet();
 
     /** The slots whose move a failover or a restart has broken. Redis itself then loses keys, or keeps them twice. */
@@ -172,16 +175,21 @@ final class Servers {
         gossip(server);
         if (server != primary && server.follows != primary) {
             world.say(() -> server + " follows " + primary + " now");
-            server.follow(primary);
-            if (!cluster && !world.oneIn(4)) { // as Sentinel does, unlike an operator's REPLICAOF
-                server.closeConnections();
-            }
+            boolean byHand = world.oneIn(4);
+demotedByHand |= byHand && !cluster && server.isPrimary();
+server.follow(primary);
+if (!cluster && !byHand) {
+server.closeConnections();
+}
         }
     }
 
     private void gossip(Server server) {
         server.owners = owners.clone();
         server.primaries = primaries.clone();
+if (server.migrating >= 0 && owners[server.migrating] != server.shard) {
+server.migrating = -1;
+}
     }
 
     /** {@code CLUSTER SETSLOT IMPORTING} and {@code MIGRATING}. */

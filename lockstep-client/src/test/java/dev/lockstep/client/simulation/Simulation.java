@@ -25,7 +25,10 @@ final class Simulation {
     /** The numbers of the calls with which a fault begins. */
     private final BitSet faultsAt = new BitSet();
 
-    private int calls;
+    /** How many callers still have calls to make, or wait for one. */
+int busy;
+
+private int calls;
     private boolean calm;
 
     private Simulation(long seed, List<String> story) {
@@ -63,8 +66,9 @@ final class Simulation {
         for (int wanted = 2 + world.below(3); faultsAt.cardinality() < wanted; ) {
             faultsAt.set(5 + world.below(CALLS - 20));
         }
-        callers.forEach(caller -> caller.start(CALLS / count + 1));
-        world.runUntil(() -> calls >= CALLS && faults.pending == 0 && callers.stream().allMatch(Caller::isDone));
+        busy = count;
+callers.forEach(caller -> caller.start(CALLS / count + 1));
+        world.runUntil(() -> calls >= CALLS && faults.pending == 0 && busy == 0);
         if (calls < CALLS || faults.struck < 2) {
             world.breaks("The history has only " + calls + " calls and " + faults.struck + " faults");
         }

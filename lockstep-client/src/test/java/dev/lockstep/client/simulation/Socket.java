@@ -62,7 +62,9 @@ final class Socket implements Connection {
     boolean readsReplica;
     boolean tracks;
 
-    private final World world;
+    private final Runnable serve = this::serve;
+private final Runnable deliver = this::deliver;
+private final World world;
     private final Server server;
     private final Client client;
     private final ArrayDeque<Request> toServer = new ArrayDeque<>();
@@ -207,7 +209,7 @@ final class Socket implements Connection {
     void serveSoon(long after) {
         if (!serving && !closedAtServer && (dropped || !toServer.isEmpty())) {
             serving = true;
-            world.later(after + latency(), this::serve);
+            world.later(after + latency(), serve);
         }
     }
 
@@ -234,7 +236,9 @@ final class Socket implements Connection {
             }
             request.newest = server.newest;
             request.epoch = server.isPrimary() ? server.epoch : -1;
-            world.say(() -> server + " runs " + String.join(" ", request.words) + " of " + this + ": " + shown(request));
+            if (world.tellsStory()) {
+say(request);
+}
             toServer.poll();
             send(request);
             if (!toServer.isEmpty() && world.oneIn(10)) { // a pipeline may arrive in several packets
@@ -247,10 +251,11 @@ final class Socket implements Connection {
         }
     }
 
-    private String shown(Request request) {
-        return request.words.get(0).equals("INFO")
+    private void say(Request request) {
+String reply = request.words.get(0).equals("INFO")
                 ? server.info().role() + " of history " + Long.parseLong(server.history) + " at offset " + server.offset
                 : String.valueOf(request.reply);
+world.say(() -> server + " runs " + String.join(" ", request.words) + " of " + this + ": " + reply);
     }
 
     private void send(Object message) {
@@ -261,7 +266,7 @@ final class Socket implements Connection {
     private void deliverSoon(long after) {
         if (!delivering && !lost) {
             delivering = true;
-            world.later(after + latency(), this::deliver);
+            world.later(after + latency(), deliver);
         }
     }
 

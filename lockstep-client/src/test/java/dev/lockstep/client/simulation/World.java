@@ -88,7 +88,11 @@ final class World implements Scheduler {
         return broken;
     }
 
-    void say(Supplier<String> what) {
+    boolean tellsStory() {
+return story != null;
+}
+
+void say(Supplier<String> what) {
         if (story != null && broken == null) {
             story.add(String.format(Locale.ROOT, "%9.3f ms  %s", now / 1e6, what.get()));
         }

@@ -1,5 +1,6 @@
 package dev.lockstep.client.internal.call;
 
+import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.lockstep.client.NoPrimaryException;
 import dev.lockstep.client.OutcomeUnknownException;
 import dev.lockstep.client.RefusedException;
@@ -118,6 +119,10 @@ public final class Call {
 
     /** Makes the exception for an executed write that waits for replicas; null until it waits. */
     private volatile @Nullable Function<String, RedisException> unconfirmed;
+
+    /** Fences the call's own connection if the call ends without a reply; null for a call on a shared link. */
+    @GuardedBy("this")
+    private @Nullable Runnable fence;
 
     private volatile int state;
 
@@ -254,10 +259,26 @@ public final class Call {
             RedisException why = why(now, when, trouble);
             if (STATE.compareAndSet(this, now, ENDED)) {
                 ended(true);
+Runnable own = now == SENT ? takeFence() : null;
+if (own != null) {
+own.run();
+}
                 command.completeExceptionally(why);
                 return;
             }
         }
+    }
+
+    /** The fence runs before the caller learns of the failure, so that the caller's next write cannot be overtaken. */
+    public synchronized void fenceIfUnanswered(Runnable action) {
+        fence = action;
+    }
+
+    /** To be called when the reply arrives. Null if the call has been given up, so that its connection is being closed. */
+    public synchronized @Nullable Runnable takeFence() {
+        Runnable own = fence;
+        fence = null;
+        return own;
     }
 
     private RedisException why(int now, String when, String trouble) {

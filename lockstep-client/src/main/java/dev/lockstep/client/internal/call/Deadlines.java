@@ -1,6 +1,7 @@
 package dev.lockstep.client.internal.call;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
+import dev.lockstep.client.internal.runtime.Scheduler;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
@@ -21,16 +22,31 @@ public final class Deadlines {
 
     private static final int STRIPES = 4;
 
-    private final AtomicReferenceArray<@Nullable Call> newest = new AtomicReferenceArray<>(STRIPES);
+    private final Scheduler scheduler;
+private final AtomicReferenceArray<@Nullable Call> newest = new AtomicReferenceArray<>(STRIPES);
 
     @GuardedBy("this")
     private final List<Call> open = new ArrayList<>();
 
+    public Deadlines(Scheduler scheduler) {
+        this.scheduler = scheduler;
+    }
+
     public void add(Call call) {
         add(call, call);
+        expireIfShort(call);
+    }
+
+    /** The next sweep would come too late for a call with so little time. */
+    private void expireIfShort(Call call) {
+        long left = call.deadline - call.invokedAt;
+        if (left < 2 * SWEEP) {
+            scheduler.later(left, call::expire);
+        }
     }
 
     public void addAll(List<Call> calls) {
+calls.forEach(this::expireIfShort);
         for (int i = 1; i < calls.size(); i++) {
             calls.get(i).addedBefore = calls.get(i - 1);
         }

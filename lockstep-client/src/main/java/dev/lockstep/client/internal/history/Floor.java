@@ -90,7 +90,10 @@ public final class Floor implements ReuseTerms.Seen {
     /** Reports a rollback of something that has no position. */
     public void lose() {
         Lineage lineage = shard.lineage();
-        report(null, lineage == null ? "" : lineage.history());
+        if (lineage != null) {
+raise(buckets, lineage.start());
+}
+report(null, lineage == null ? "" : lineage.history());
     }
 
     private void report(@Nullable Position seen, String history) {
@@ -153,7 +156,7 @@ public final class Floor implements ReuseTerms.Seen {
         return bucket == buckets || at == buckets ? at + 1 : buckets;
     }
 
-    /** Reports and forgets everything that the shard's present lineage lacks. */
+    /** Reports everything that the shard's present lineage lacks. */
     public void rebase() {
         for (int i = 0; i <= buckets; i++) {
             rebase(i);
@@ -174,7 +177,9 @@ public final class Floor implements ReuseTerms.Seen {
         if (!primaryLost && !replicaLost) {
             return cell;
         }
-        Cell rest = new Cell(primaryLost ? null : mark, replicaLost ? null : cell.replica());
+        // The lost position also stood for earlier writes that have survived, and a replica may still lack those.
+        Position floor = replicaLost ? lineage.start() : shard.further(cell.replica(), lineage.start());
+        Cell rest = new Cell(primaryLost ? null : mark, floor);
         if (cells.compareAndSet(bucket, cell, rest)) {
             report(primaryLost && mark != null ? mark.position() : cell.replica(), lineage.history());
         }

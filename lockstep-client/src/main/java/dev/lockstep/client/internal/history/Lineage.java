@@ -7,17 +7,23 @@ import org.jspecify.annotations.Nullable;
 /**
  * The history of a shard's primary, with all histories that it descends from. Immutable, except that the graph keeps learning. A new
  * primary or a new history makes a new lineage.
+ *
+ * @param start the first position that the primary reported in this history. It includes all that has survived of earlier ones
  */
-public record Lineage(String history, HistoryGraph graph) {
+public record Lineage(Position start, HistoryGraph graph) {
+
+public String history() {
+return start.history();
+}
 
     /** Whether {@code seen} has survived in this lineage. */
     public HistoryGraph.Fate fate(Position seen) {
-        return graph.fate(seen, history);
+        return graph.fate(seen, history());
     }
 
     /** Whether {@code copy} belongs to this lineage and is at or past {@code required}. */
     public boolean reaches(Position copy, Position required) {
-        if (copy.history().equals(required.history()) && copy.history().equals(history)) {
+        if (copy.history().equals(required.history()) && copy.history().equals(history())) {
             return copy.offset() >= required.offset();
         }
         // Offsets keep counting across promotions, so positions in different histories of one lineage are comparable.

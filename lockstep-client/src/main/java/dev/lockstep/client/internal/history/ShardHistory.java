@@ -114,7 +114,7 @@ public final class ShardHistory {
             graph.learnRenaming(previous, info);
             graph.learn(info);
             samples.clear();
-            next = new Lineage(history, graph);
+            next = new Lineage(info.position(), graph);
             lineage = next;
         }
         List.copyOf(floors).forEach(Floor::rebase);

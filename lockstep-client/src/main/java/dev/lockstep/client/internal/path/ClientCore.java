@@ -25,7 +25,7 @@ public final class ClientCore {
 
     public final Environment environment;
     public final Routes routes;
-    public final Deadlines deadlines = new Deadlines();
+    public final Deadlines deadlines;
     final KeyTimeouts keyTimeouts;
 
     /** The policy of the client's view {@code primary()}. All other policies are made from it. */
@@ -41,7 +41,8 @@ public final class ClientCore {
             OnRollback onRollback,
             Floors floors) {
         this.environment = environment;
-        this.routes = new Routes(environment, limits);
+        this.deadlines = new Deadlines(environment.scheduler());
+this.routes = new Routes(environment, limits);
         this.keyTimeouts = new KeyTimeouts(keyTimeouts);
         long timeout = environment.deployment().timeout().toNanos();
         this.policy = new Policy(

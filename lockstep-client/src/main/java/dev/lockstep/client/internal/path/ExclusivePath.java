@@ -207,7 +207,10 @@ public final class ExclusivePath implements Dispatcher {
         Entry entry = new Entry(call, within, command.getType() == CommandType.EXEC ? open : null);
         pending.removeIf(former -> former.call.isDone());
         pending.add(entry);
-        core.deadlines.add(call);
+        if (!call.traits.isRead()) {
+call.fenceIfUnanswered(() -> shard.primary.fence(identity));
+}
+core.deadlines.add(call);
         closeWhenUnanswered(command);
         RedisCommand<?, ?, ?> observed = observed(command, entry);
         onLoop(() -> {
@@ -287,7 +290,8 @@ public final class ExclusivePath implements Dispatcher {
     /** Runs on the event loop before the caller gets the reply, so that the session's later reads see the write. */
     private void answered(Entry entry, ObservedCommand<?, ?, ?> reply) {
         Call call = entry.call;
-        String error = reply.reply().getError();
+call.takeFence();
+String error = reply.reply().getError();
         Redirect redirect = shard.context.redirect(error, address);
         if (redirect != null) {
             core.routes.moved(slot, redirect, shard);
@@ -337,14 +341,12 @@ public final class ExclusivePath implements Dispatcher {
     private void lost() {
         dead = true;
         shard.exclusives.remove(follower);
-        boolean unanswered = false;
+        
         for (Entry entry = pending.poll(); entry != null; entry = pending.poll()) {
-            unanswered |= !entry.call.traits.isRead() && !entry.call.command.isDone();
+            
             fail(entry);
         }
-        if (unanswered) {
-            shard.primary.fence(identity);
-        }
+        
         if (!closing.get()) {
             shard.context.suspect(address, "exclusive connection lost");
         }

@@ -139,7 +139,7 @@ class LostWritesSequenceTest {
             named = lead;
             followed = lead;
             followedHistory = lead.history;
-            lineage = new Lineage(lead.history, graph);
+            lineage = new Lineage(new Position(lead.history, 0), graph);
         }
 
         /** Null if nothing was wrong. */
@@ -290,7 +290,7 @@ class LostWritesSequenceTest {
             followedHistory = named.history;
             connected = true;
             learnOfParent(named);
-            lineage = new Lineage(named.history, graph);
+            lineage = new Lineage(new Position(named.history, 0), graph);
             LostWrites lost = journal.rebased("s", lineage);
             Set<Integer> there = new HashSet<>(named.log);
             if (lost != null) {

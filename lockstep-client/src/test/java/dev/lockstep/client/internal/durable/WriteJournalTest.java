@@ -45,7 +45,7 @@ class WriteJournalTest {
 
     private Lineage promotedAt(long cut) {
         graph.continues(NEW, OLD, cut);
-        return new Lineage(NEW, graph);
+        return new Lineage(new Position(NEW, 0), graph);
     }
 
     private static List<String> keys(LostWrites lost) {
@@ -131,7 +131,7 @@ class WriteJournalTest {
         assertThat(keys(last)).containsExactly("key-" + writes);
         assertThat(last.forgotten()).as("older than what survived").isZero();
 
-        Lineage earlier = new Lineage("third", graph);
+        Lineage earlier = new Lineage(new Position("third", 0), graph);
         graph.continues("third", NEW, 50);
         LostWrites all = journal.rebased("s", earlier);
         assertThat(all.writes().size() + all.forgotten()).isEqualTo(writes - 1L);
@@ -141,24 +141,24 @@ class WriteJournalTest {
     @Test
     void whatEveryReplicaHeldIsToldWithoutItsNameIfAServerComesBackWithLess() {
         set(at(OLD, 100), "a");
-        assertThat(journal.confirmed(100, new Lineage(OLD, graph))).isFalse();
+        assertThat(journal.confirmed(100, new Lineage(new Position(OLD, 0), graph))).isFalse();
         assertThat(journal.rebased("s", promotedAt(100)))
                 .as("all of it is there")
                 .isNull();
 
         graph.continues("old snapshot", NEW, 99);
-        LostWrites less = journal.rebased("s", new Lineage("old snapshot", graph));
+        LostWrites less = journal.rebased("s", new Lineage(new Position("old snapshot", 0), graph));
         assertThat(less.confirmedToo()).isTrue();
         assertThat(less.writes()).isEmpty();
         assertThat(less.toString())
                 .startsWith("0 writes lost in shard s; and any that all its replicas had held may be lost too");
-        assertThat(journal.rebased("s", new Lineage("old snapshot", graph)))
+        assertThat(journal.rebased("s", new Lineage(new Position("old snapshot", 0), graph)))
                 .as("told twice")
                 .isNull();
 
         set(at("old snapshot", 120), "b");
-        assertThat(journal.confirmed(120, new Lineage("old snapshot", graph))).isFalse();
-        assertThat(journal.rebased("s", new Lineage("empty", graph)).confirmedToo())
+        assertThat(journal.confirmed(120, new Lineage(new Position("old snapshot", 0), graph))).isFalse();
+        assertThat(journal.rebased("s", new Lineage(new Position("empty", 0), graph)).confirmedToo())
                 .isTrue();
     }
 }

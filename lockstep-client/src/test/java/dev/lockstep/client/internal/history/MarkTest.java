@@ -49,7 +49,7 @@ class MarkTest {
     void offsetsCompareAlongOneLineageOnly() {
         HistoryGraph graph = new HistoryGraph();
         graph.continues(NEW, OLD, 100);
-        Lineage lineage = new Lineage(NEW, graph);
+        Lineage lineage = new Lineage(new Position(NEW, 0), graph);
 
         assertThat(lineage.reaches(new Position(NEW, 150), new Position(OLD, 90)))
                 .isTrue();
