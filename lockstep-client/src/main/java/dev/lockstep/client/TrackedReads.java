@@ -213,7 +213,8 @@ public final class TrackedReads<K, V> implements AutoCloseable {
     private @Nullable Call call(AsyncCommand<K, ?, V> command, long askedAt) {
         try {
             Request request = Request.of(command);
-            Call call = path.call(command, request, CommandTraits.of(command), core.routes.sharded() ? request.firstSlot() : -1);
+            Call call = path.call(
+                    command, request, CommandTraits.of(command), core.routes.sharded() ? request.firstSlot() : -1);
             call.deadline = askedAt + call.policy.timeoutNanos();
             return call;
         } catch (NotSentException e) {

@@ -72,7 +72,13 @@ final class TrackedSimulation implements TrackingPeriod.Shard {
     }
 
     private record Read(
-            int key, Tracked<Integer> place, long askedAt, TrackingPeriod period, int moves, int[] answer, long[] ttl) {}
+            int key,
+            Tracked<Integer> place,
+            long askedAt,
+            TrackingPeriod period,
+            int moves,
+            int[] answer,
+            long[] ttl) {}
 
     /** A batch ends with the question where the primary stands. */
     private record Batch(List<Read> reads, long askedAt) {}

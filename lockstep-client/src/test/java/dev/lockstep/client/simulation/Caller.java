@@ -68,14 +68,15 @@ final class Caller {
         this.number = number;
         this.reads = world.oneOf(List.of(Reads.values()));
         this.timeout = Duration.ofMillis(world.oneOf(List.of(12, 60, 200, 500)));
-        this.confirmations = simulation.servers.all.size() == 1 ? 0 : world.oneOf(List.of(0, 0, 0, 1, Integer.MAX_VALUE));
+        this.confirmations =
+                simulation.servers.all.size() == 1 ? 0 : world.oneOf(List.of(0, 0, 0, 1, Integer.MAX_VALUE));
         this.repair = world.oneIn(4) ? RepairPolicy.INVALIDATE : RepairPolicy.REPORT;
         use(reads == Reads.NEAR_CACHE || world.oneIn(2) ? client.shared : client.newSession());
         if (reads == Reads.NEAR_CACHE) {
             nearCache = TrackedReads.over(view, new ConcurrentHashMap<>(), BOUND, Duration.ofMinutes(1));
         }
-        world.say(() -> this + " of " + client + " has " + (sight.session == null ? "the shared" : "its own") + " session, reads by "
-                + reads + ", repairs by " + repair + ", and uses " + view);
+        world.say(() -> this + " of " + client + " has " + (sight.session == null ? "the shared" : "its own")
+                + " session, reads by " + reads + ", repairs by " + repair + ", and uses " + view);
     }
 
     private void use(Sight chosen) {
@@ -98,8 +99,6 @@ final class Caller {
         left = calls;
         world.later(world.upTo(5 * World.MILLIS), this::act);
     }
-
-    
 
     private void act() {
         if (sight.session != null && world.oneIn(15)) {
@@ -135,7 +134,8 @@ final class Caller {
         int count = theirs.seen.size();
         try {
             String token = theirs.session.token().toString();
-            world.say(() -> this + " continues a new session from the token of " + other + ": " + token.replaceAll("~0+(?=\\d)", "~"));
+            world.say(() -> this + " continues a new session from the token of " + other + ": "
+                    + token.replaceAll("~0+(?=\\d)", "~"));
             use(client.newSession());
             sight.seen.addAll(theirs.forToken(count, world.now()));
             sight.session.continueFrom(SessionToken.parse(token));
@@ -157,10 +157,14 @@ final class Caller {
     /** Reads a key once more, with time enough to wait out anything. */
     CompletableFuture<?> readPatiently(String key) {
         left = 1;
-        return call(Operation.Kind.GET, List.of(key), view.within(Simulation.PATIENCE).async());
+        return call(
+                Operation.Kind.GET,
+                List.of(key),
+                view.within(Simulation.PATIENCE).async());
     }
 
-    private CompletableFuture<?> call(Operation.Kind kind, List<String> keys, RedisAsyncCommands<String, String> commands) {
+    private CompletableFuture<?> call(
+            Operation.Kind kind, List<String> keys, RedisAsyncCommands<String, String> commands) {
         Operation operation = simulation.begin(this, kind, keys);
         left--;
         open++;
@@ -171,7 +175,8 @@ final class Caller {
         }
         return result.whenComplete((value, failure) -> {
             try {
-                simulation.promises.ended(operation, value, failure instanceof CompletionException ? failure.getCause() : failure);
+                simulation.promises.ended(
+                        operation, value, failure instanceof CompletionException ? failure.getCause() : failure);
             } catch (RuntimeException e) { // the future would swallow it
                 world.breaks("The judge has thrown " + e);
             }
@@ -194,7 +199,9 @@ final class Caller {
             case NEAR_GET -> {
                 Tracked<String> hit = nearCache.current(operation.keys.get(0));
                 operation.hit = hit != null;
-yield hit == null ? nearCache.read(operation.keys.get(0)) : CompletableFuture.completedFuture(hit.value());
+                yield hit == null
+                        ? nearCache.read(operation.keys.get(0))
+                        : CompletableFuture.completedFuture(hit.value());
             }
         };
     }

@@ -53,7 +53,10 @@ final class Client implements LockstepListener {
     private final Map<Session, Sight> sessions = new IdentityHashMap<>();
     private final Map<Object, Operation> byArguments = new IdentityHashMap<>();
     private final long[] cutOffUntil;
-    private final int[] epochs;
+
+    /** For each shard, the primary that the client reported last. */
+    private final String[] reported;
+
     private long caughtUpAt = Long.MIN_VALUE;
     private long connections;
 
@@ -62,10 +65,14 @@ final class Client implements LockstepListener {
         this.servers = servers;
         this.number = number;
         this.cutOffUntil = new long[servers.all.size()];
-        this.epochs = new int[servers.primaries.length];
+        this.reported = Arrays.stream(servers.primaries).map(Server::term).toArray(String[]::new);
         this.connections = 100L * number;
         this.limits = new Limits(
-                world.oneIn(4) ? 4 : 1000, 1 << 20, world.oneIn(8) ? 500 : 1 << 20, Duration.ofMillis(50), OnUncovered.WAIT);
+                world.oneIn(4) ? 4 : 1000,
+                1 << 20,
+                world.oneIn(8) ? 500 : 1 << 20,
+                Duration.ofMillis(50),
+                OnUncovered.WAIT);
         Watcher watcher = new Watcher(world, servers, this);
         lockstep = new SimulatedLockstep(
                 events -> new Environment(DEPLOYMENT, RESOURCES, world, this::connect, watcher, events), limits, this);
@@ -75,7 +82,9 @@ final class Client implements LockstepListener {
     private CompletionStage<Connection> connect(NodeAddress address) {
         Server server = servers.at(address);
         CompletableFuture<Connection> connected = new CompletableFuture<>();
-        long takes = reaches(server) ? world.upTo(World.MILLIS) : DEPLOYMENT.connectTimeout().toNanos();
+        long takes = reaches(server)
+                ? world.upTo(World.MILLIS)
+                : DEPLOYMENT.connectTimeout().toNanos();
         world.later(takes, () -> {
             if (server.alive && reaches(server)) {
                 connected.complete(new Socket(world, server, this, connections += 1000));
@@ -122,9 +131,10 @@ final class Client implements LockstepListener {
         return operation;
     }
 
-    /** Whether a shard has had a failover that the client has not reported yet. */
+    /** Whether a shard has had a failover or a restart that the client has not reported yet. */
     boolean isBehind() {
-        return Arrays.stream(servers.primaries).anyMatch(primary -> primary.epoch != epochs[primary.shard]);
+        return Arrays.stream(servers.primaries)
+                .anyMatch(primary -> !primary.term().equals(reported[primary.shard]));
     }
 
     /** Whether the client has followed a replaced primary at any time since then, while such a server could still act as one. */
@@ -136,7 +146,7 @@ final class Client implements LockstepListener {
     public void onFailover(Failover failover) {
         world.say(() -> this + " reports a failover to " + failover.to());
         Server primary = servers.at(failover.to());
-        epochs[primary.shard] = primary.epoch;
+        reported[primary.shard] = primary.term();
         caughtUpAt = world.now();
     }
 

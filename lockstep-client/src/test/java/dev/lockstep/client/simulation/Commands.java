@@ -21,19 +21,18 @@ final class Commands {
     static Object execute(Server server, Socket socket, Socket.Request request) {
         List<String> words = request.words;
         boolean asking = socket.asking;
-        Object reply =
-                switch (words.get(0)) {
-                    case "INFO" -> words.get(1).equals("server") ? "run_id:" + server.runId : server.infoText();
-                    case "PING" -> server.loading ? loading() : "PONG";
-                    case "CONFIG" -> List.of();
-                    case "CLIENT" -> client(server, socket, words);
-                    case "ASKING" -> "OK";
-                    case "READONLY" -> {
-                        socket.readsReplica = true;
-                        yield "OK";
-                    }
-                    default -> onKeys(server, socket, request);
-                };
+        Object reply = switch (words.get(0)) {
+            case "INFO" -> words.get(1).equals("server") ? "run_id:" + server.runId : server.infoText();
+            case "PING" -> server.loading ? loading() : "PONG";
+            case "CONFIG" -> List.of();
+            case "CLIENT" -> client(server, socket, words);
+            case "ASKING" -> "OK";
+            case "READONLY" -> {
+                socket.readsReplica = true;
+                yield "OK";
+            }
+            default -> onKeys(server, socket, request);
+        };
         socket.asking = reply == NOT_YET ? asking : words.get(0).equals("ASKING");
         return reply;
     }
@@ -51,7 +50,8 @@ final class Commands {
                 return "OK";
             default:
                 long id = Long.parseLong(words.get(3));
-                List<Socket> killed = server.sockets.stream().filter(other -> other.id == id).toList();
+                List<Socket> killed =
+                        server.sockets.stream().filter(other -> other.id == id).toList();
                 killed.forEach(Socket::closeAtServer);
                 return (long) killed.size();
         }
@@ -63,7 +63,8 @@ final class Commands {
         List<String> keys = words.subList(1, name.equals("MGET") || name.equals("UNLINK") ? words.size() : 2);
         boolean read = READS.contains(name);
         if (request.blocked && !server.isPrimary()) {
-            return new Error("UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)");
+            return new Error(
+                    "UNBLOCKED force unblock from blocking operation, instance state changed (master -> replica?)");
         }
         Error redirect = server.owners.length == 0 ? null : redirect(server, socket, keys, read);
         if (redirect != null) {
@@ -97,7 +98,8 @@ final class Commands {
                 request.write(key, words.get(2));
                 return old;
             case "UNLINK":
-                List<String> present = keys.stream().filter(each -> server.value(each) != null).toList();
+                List<String> present =
+                        keys.stream().filter(each -> server.value(each) != null).toList();
                 present.forEach(each -> request.write(each, null));
                 return (long) present.size();
             case "RPUSH":
@@ -124,7 +126,8 @@ final class Commands {
         boolean ours = server.owners[slot] == server.shard;
         boolean migrating = ours && server.migrating == slot;
         if (migrating || (server.importing == slot && socket.asking)) {
-            long missing = keys.stream().filter(key -> server.value(key) == null).count();
+            long missing =
+                    keys.stream().filter(key -> server.value(key) == null).count();
             if (migrating && missing == keys.size()) {
                 return new Error("ASK " + slot + " " + server.migratingTo.address);
             }
@@ -135,6 +138,7 @@ final class Commands {
         if (ours && (server.isPrimary() || (read && socket.readsReplica))) {
             return null;
         }
-        return new Error("MOVED " + slot + " " + (ours ? server.follows : server.primaries[server.owners[slot]]).address);
+        return new Error(
+                "MOVED " + slot + " " + (ours ? server.follows : server.primaries[server.owners[slot]]).address);
     }
 }

@@ -37,7 +37,8 @@ final class Faults {
     }
 
     private void strike() {
-        Server server = world.oneIn(3) ? world.oneOf(servers.all) : servers.primaries[world.below(servers.primaries.length)];
+        Server server =
+                world.oneIn(3) ? world.oneOf(servers.all) : servers.primaries[world.below(servers.primaries.length)];
         long lasts = world.upTo(world.oneIn(3) ? 40 * MILLIS : 300 * MILLIS);
         boolean begun = server.runs()
                 && switch (world.below(servers.cluster ? 13 : 9)) {
@@ -98,7 +99,9 @@ final class Faults {
     private void failOverSoon(Server server) {
         after(20 * MILLIS + world.upTo(100 * MILLIS), () -> {
             List<Server> candidates = servers.candidates(server.shard);
-            if (server == servers.primaries[server.shard] && (!server.runs() || server.side != 0) && !candidates.isEmpty()) {
+            if (server == servers.primaries[server.shard]
+                    && (!server.runs() || server.side != 0)
+                    && !candidates.isEmpty()) {
                 servers.promote(world.oneOf(candidates));
             }
         });
@@ -130,7 +133,8 @@ final class Faults {
         Socket socket = world.oneOf(server.sockets);
         long nanos = world.oneIn(8) ? 2000 * MILLIS + lasts : lasts;
         boolean requests = world.oneIn(2);
-        world.say(() -> "FAULT: " + socket + " swallows " + (requests ? "requests" : "replies") + " for " + nanos / MILLIS + " ms");
+        world.say(() -> "FAULT: " + socket + " swallows " + (requests ? "requests" : "replies") + " for "
+                + nanos / MILLIS + " ms");
         socket.stall(requests ? world.now() + nanos : 0, requests ? 0 : world.now() + nanos);
         after(nanos, () -> {});
         return true;

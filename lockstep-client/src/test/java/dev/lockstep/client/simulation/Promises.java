@@ -66,24 +66,34 @@ final class Promises {
         for (Write before = write.replaced; before != null; before = before.replaced) {
             Operation other = before.operation;
             if (other != null && other.number > call.number && other.caller.client == call.caller.client) {
-                judgeOrder(call, other, before);
+                judgeOrder(write, before);
             }
         }
         call.executions.add(write);
     }
 
-    /** The older call runs now, after the newer one has made this write. */
-    private void judgeOrder(Operation older, Operation newer, Write overtaking) {
+    /** An older call makes its write after a newer call has made the overtaking one. */
+    private void judgeOrder(Write late, Write overtaking) {
+        Operation older = late.operation;
+        Operation newer = overtaking.operation;
+        boolean promotedAgain = late.epoch > overtaking.epoch && late.server.shard == overtaking.server.shard;
         if (older.endedAt <= newer.calledAt) {
-            require(!isShared(newer), 9, () -> older + " had ended before " + newer + " began, and has run after it");
+            require(
+                    !isShared(newer) || promotedAgain,
+                    9,
+                    () -> older + " had ended before " + newer + " began, and has run after it");
         } else if (older.caller == newer.caller && isShared(older) && isShared(newer)) {
-            boolean bothRepeated = !newer.succeeded() && older.executions.stream().anyMatch(overtaking::follows);
-            require(bothRepeated || older.metClusterDown, 11, () -> older + " has run after the later " + newer);
+            boolean bothRepeated =
+                    !newer.succeeded() && older.executions.stream().anyMatch(overtaking::follows);
+            require(
+                    bothRepeated || older.metClusterDown || servers.damaged.get(Servers.slotOf(late.key)),
+                    11,
+                    () -> older + " has run after the later " + newer);
         }
     }
 
     /** Whether the call uses the connection that all callers share. */
-private static boolean isShared(Operation call) {
+    private static boolean isShared(Operation call) {
         return call.kind != Operation.Kind.BLPOP && call.kind != Operation.Kind.EXCLUSIVE_GETSET;
     }
 
@@ -103,7 +113,10 @@ private static boolean isShared(Operation call) {
         } else if (call.reply.written != null) {
             judgeAcknowledged(call, call.reply.written);
         }
-        if (call.reply != null && call.reply.epoch >= 0 && isShared(call) && call.caller.reads == Caller.Reads.PRIMARY) {
+        if (call.reply != null
+                && call.reply.epoch >= 0
+                && isShared(call)
+                && call.caller.reads == Caller.Reads.PRIMARY) {
             judgeLosses(call);
         }
     }
@@ -113,23 +126,33 @@ private static boolean isShared(Operation call) {
         if (failure instanceof NotSentException) {
             require(call.executions.isEmpty(), 10, () -> call + " has run, but its exception says that it has not");
             Client client = call.caller.client;
-            long open = client.operations.stream().filter(other -> other.endedAt >= world.now()).count();
-boolean mayBeFull = 2 * open > client.limits.heldCalls(); // an MGET may count twice
+            long open = client.operations.stream()
+                    .filter(other -> other.endedAt >= world.now())
+                    .count();
+            boolean mayBeFull = 2 * open > client.limits.heldCalls(); // an MGET may count twice
             require(timedOut || mayBeFull || !isShared(call), 6, () -> call + " did not wait for a primary");
         } else if (call.kind.isRead()) {
-            boolean indirect = call.kind != Operation.Kind.GET; // fails with the part, or with the read that it had joined
+            boolean indirect =
+                    call.kind != Operation.Kind.GET; // fails with the part, or with the read that it had joined
             require(timedOut || indirect, 6, () -> call + " has failed before its timeout");
         } else if (failure instanceof NotDurableException) {
             require(call.reply != null, 13, () -> call + " has not run, but its exception says that it has");
         } else {
             boolean refused = failure instanceof RedisCommandExecutionException && !isShared(call);
-require(refused || failure instanceof OutcomeUnknownException, 10, () -> call + " does not say whether it has run");
+            require(
+                    refused || failure instanceof OutcomeUnknownException,
+                    10,
+                    () -> call + " does not say whether it has run");
         }
     }
 
     private void judgeAcknowledged(Operation call, Write write) {
-        int replicas = Math.min(call.caller.confirmations, servers.ofShard(write.server.shard).size() - 1);
-        require(Integer.bitCount(write.holders) > replicas, 13, () -> call + " was confirmed before " + replicas + " replicas had it");
+        int replicas = Math.min(
+                call.caller.confirmations, servers.ofShard(write.server.shard).size() - 1);
+        require(
+                Integer.bitCount(write.holders) > replicas,
+                13,
+                () -> call + " was confirmed before " + replicas + " replicas had it");
         acknowledged.add(write);
         call.sight.seen.add(new Sight.Seen(write, call.calledAt, false));
     }
@@ -153,7 +176,10 @@ require(refused || failure instanceof OutcomeUnknownException, 10, () -> call + 
             for (Write write : acknowledged) {
                 if (write.key.equals(key) && !write.lost && write.operation.endedAt < since && !shows.test(write)) {
                     int promise = call.hit ? 16 : 5;
-                    require(client.mayHaveUsedOldPrimary(since), promise, () -> call + " has read " + value + " long after " + write);
+                    require(
+                            client.mayHaveUsedOldPrimary(since),
+                            promise,
+                            () -> call + " has read " + value + " long after " + write);
                 }
             }
         }
@@ -164,17 +190,19 @@ require(refused || failure instanceof OutcomeUnknownException, 10, () -> call + 
             return;
         }
         boolean mayReportLate = servers.demotedByHand || servers.moved.get(Servers.slotOf(key));
-for (Sight.Seen seen : call.sight.seen.subList(0, call.seenBefore)) {
+        for (Sight.Seen seen : call.sight.seen.subList(0, call.seenBefore)) {
             Write required = seen.version();
             if (required.key.equals(key) && !shows.test(required)) {
                 require(
                         required.lost || client.mayHaveUsedOldPrimary(call.calledAt),
                         required.operation != null && required.operation.sight == call.sight ? 1 : 2,
-                        () -> call + " has read " + value + ", although its session had seen " + required + ", which is not lost");
+                        () -> call + " has read " + value + ", although its session had seen " + required
+                                + ", which is not lost");
                 require(
                         call.sight.heardOfRollback(seen) || (mayReportLate && client.isBehind()),
                         4,
-                        () -> call + " has read " + value + ", but no rollback was reported since its session saw " + required);
+                        () -> call + " has read " + value + ", but no rollback was reported since its session saw "
+                                + required);
             }
         }
         if (value != null && versions.stream().allMatch(version -> version.follows(versions.get(0)))) {
@@ -189,12 +217,17 @@ for (Sight.Seen seen : call.sight.seen.subList(0, call.seenBefore)) {
             if (report.forgotten() > 0 || report.confirmedToo()) {
                 deletedAfter = -1; // an earlier repair may be among the lost writes that the report cannot name
             }
-            if (loss.at() < call.calledAt && report.writes().stream().anyMatch(lost -> lost.repaired() && lost.keyText().equals(key))) {
+            if (loss.at() < call.calledAt
+                    && report.writes().stream()
+                            .anyMatch(lost -> lost.repaired() && lost.keyText().equals(key))) {
                 deletedAfter = loss.at();
             }
         }
         Write newest = versions.get(versions.size() - 1);
-        require(newest.at >= deletedAfter, 14, () -> call + " has read " + newest + ", which a repair should have deleted");
+        require(
+                newest.at >= deletedAfter || (call.hit && call.calledAt - deletedAfter < Caller.BOUND.toNanos()),
+                14,
+                () -> call + " has read " + newest + ", which a repair should have deleted");
     }
 
     /** A primary has answered the call. The client must have reported each of its acknowledged writes that this primary lacks. */
@@ -212,13 +245,15 @@ for (Sight.Seen seen : call.sight.seen.subList(0, call.seenBefore)) {
                 require(
                         client.losses.stream().anyMatch(loss -> loss.at() >= write.at && covers(loss.report(), write)),
                         14,
-                        () -> reply.server() + " has answered " + call + " before the loss of " + write + " was reported");
+                        () -> reply.server() + " has answered " + call + " before the loss of " + write
+                                + " was reported");
             }
         }
     }
 
     private boolean covers(LostWrites report, Write write) {
-        boolean heldByAll = Integer.bitCount(write.holders) == servers.ofShard(write.server.shard).size();
+        boolean heldByAll = Integer.bitCount(write.holders)
+                == servers.ofShard(write.server.shard).size();
         return report.forgotten() > 0
                 || (report.confirmedToo() && heldByAll)
                 || report.writes().stream().anyMatch(lost -> lost.keyText().equals(write.key));

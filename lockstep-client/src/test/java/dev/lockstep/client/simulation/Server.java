@@ -72,6 +72,11 @@ final class Server {
         return alive && !frozen;
     }
 
+    /** Changes with each promotion and each restart. */
+    String term() {
+        return epoch + "/" + runId;
+    }
+
     boolean isPrimary() {
         return follows == null;
     }
@@ -263,8 +268,8 @@ final class Server {
     String infoText() {
         String role = isPrimary()
                 ? "role:master"
-                : "role:slave\r\nmaster_host:server\r\nmaster_port:" + follows.address.port() + "\r\nmaster_link_status:"
-                        + (linkUp ? "up" : "down");
+                : "role:slave\r\nmaster_host:server\r\nmaster_port:" + follows.address.port()
+                        + "\r\nmaster_link_status:" + (linkUp ? "up" : "down");
         String parent = parentHistory == null
                 ? ""
                 : "\r\nmaster_replid2:" + parentHistory + "\r\nsecond_repl_offset:" + (parentCut + 1);

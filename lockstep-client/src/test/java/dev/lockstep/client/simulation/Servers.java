@@ -38,9 +38,9 @@ final class Servers {
     boolean everSplit;
 
     /** Whether a primary has become a replica without closing its connections, as after an operator's {@code REPLICAOF}. */
-boolean demotedByHand;
+    boolean demotedByHand;
 
-/** The slots that have begun to move. */
+    /** The slots that have begun to move. */
     final BitSet moved = new BitSet();
 
     /** The slots whose move a failover or a restart has broken. Redis itself then loses keys, or keeps them twice. */
@@ -56,7 +56,9 @@ boolean demotedByHand;
         this.cluster = shards > 1;
         this.primaries = new Server[shards];
         this.announcedAt = new long[shards];
-        this.owners = IntStream.range(0, cluster ? SLOTS : 0).map(slot -> slot % shards).toArray();
+        this.owners = IntStream.range(0, cluster ? SLOTS : 0)
+                .map(slot -> slot % shards)
+                .toArray();
         for (int shard = 0; shard < shards; shard++) {
             Server primary = new Server(this, shard, all.size());
             primary.backlog = replicas > 0;
@@ -176,20 +178,20 @@ boolean demotedByHand;
         if (server != primary && server.follows != primary) {
             world.say(() -> server + " follows " + primary + " now");
             boolean byHand = world.oneIn(4);
-demotedByHand |= byHand && !cluster && server.isPrimary();
-server.follow(primary);
-if (!cluster && !byHand) {
-server.closeConnections();
-}
+            demotedByHand |= byHand && !cluster && server.isPrimary();
+            server.follow(primary);
+            if (!cluster && !byHand) {
+                server.closeConnections();
+            }
         }
     }
 
     private void gossip(Server server) {
         server.owners = owners.clone();
         server.primaries = primaries.clone();
-if (server.migrating >= 0 && owners[server.migrating] != server.shard) {
-server.migrating = -1;
-}
+        if (server.migrating >= 0 && owners[server.migrating] != server.shard) {
+            server.migrating = -1;
+        }
     }
 
     /** {@code CLUSTER SETSLOT IMPORTING} and {@code MIGRATING}. */

@@ -26,9 +26,9 @@ final class Simulation {
     private final BitSet faultsAt = new BitSet();
 
     /** How many callers still have calls to make, or wait for one. */
-int busy;
+    int busy;
 
-private int calls;
+    private int calls;
     private boolean calm;
 
     private Simulation(long seed, List<String> story) {
@@ -67,7 +67,7 @@ private int calls;
             faultsAt.set(5 + world.below(CALLS - 20));
         }
         busy = count;
-callers.forEach(caller -> caller.start(CALLS / count + 1));
+        callers.forEach(caller -> caller.start(CALLS / count + 1));
         world.runUntil(() -> calls >= CALLS && faults.pending == 0 && busy == 0);
         if (calls < CALLS || faults.struck < 2) {
             world.breaks("The history has only " + calls + " calls and " + faults.struck + " faults");

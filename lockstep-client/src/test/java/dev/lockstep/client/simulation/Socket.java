@@ -63,8 +63,8 @@ final class Socket implements Connection {
     boolean tracks;
 
     private final Runnable serve = this::serve;
-private final Runnable deliver = this::deliver;
-private final World world;
+    private final Runnable deliver = this::deliver;
+    private final World world;
     private final Server server;
     private final Client client;
     private final ArrayDeque<Request> toServer = new ArrayDeque<>();
@@ -237,8 +237,8 @@ private final World world;
             request.newest = server.newest;
             request.epoch = server.isPrimary() ? server.epoch : -1;
             if (world.tellsStory()) {
-say(request);
-}
+                say(request);
+            }
             toServer.poll();
             send(request);
             if (!toServer.isEmpty() && world.oneIn(10)) { // a pipeline may arrive in several packets
@@ -252,10 +252,10 @@ say(request);
     }
 
     private void say(Request request) {
-String reply = request.words.get(0).equals("INFO")
+        String reply = request.words.get(0).equals("INFO")
                 ? server.info().role() + " of history " + Long.parseLong(server.history) + " at offset " + server.offset
                 : String.valueOf(request.reply);
-world.say(() -> server + " runs " + String.join(" ", request.words) + " of " + this + ": " + reply);
+        world.say(() -> server + " runs " + String.join(" ", request.words) + " of " + this + ": " + reply);
     }
 
     private void send(Object message) {

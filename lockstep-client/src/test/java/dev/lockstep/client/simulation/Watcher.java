@@ -67,7 +67,9 @@ final class Watcher implements TopologySource {
         for (int shard = 0; shard < believed.length; shard++) {
             Server primary = servers.primaries[shard];
             boolean stands = leads(believed[shard]);
-            if (primary.epoch > epochs[shard] && leads(primary) && (!stands || world.now() >= servers.announcedAt[shard])) {
+            if (primary.epoch > epochs[shard]
+                    && leads(primary)
+                    && (!stands || world.now() >= servers.announcedAt[shard])) {
                 believed[shard] = primary;
                 epochs[shard] = primary.epoch;
                 changed = true;
@@ -89,7 +91,8 @@ final class Watcher implements TopologySource {
     private boolean probe(Server server) {
         Node before = nodes[server.number];
         if (!server.runs() || !client.reaches(server)) {
-            nodes[server.number] = new Node(server.address, before.runId(), before.info(), false, "no answer", null, true);
+            nodes[server.number] =
+                    new Node(server.address, before.runId(), before.info(), false, "no answer", null, true);
             return before.reachable();
         }
         ReplicationInfo info = server.info();
@@ -122,7 +125,8 @@ final class Watcher implements TopologySource {
         Topology next = new Topology(++versions, shards);
         lastPublishAt = Math.max(lastPublishAt, world.now() + world.upTo(versions == 1 ? 0 : 2 * World.MILLIS));
         world.later(lastPublishAt - world.now(), () -> {
-            world.say(() -> client + " learns " + shards.stream().map(Watcher::brief).toList());
+            world.say(() ->
+                    client + " learns " + shards.stream().map(Watcher::brief).toList());
             current = next;
             client.lockstep.follow(next);
         });
@@ -166,7 +170,8 @@ final class Watcher implements TopologySource {
     @Override
     public void learn(NodeAddress node, ReplicationInfo seen) {
         ReplicationInfo known = nodes[servers.at(node).number].info();
-        if (known.role() != seen.role() || !known.position().history().equals(seen.position().history())) {
+        if (known.role() != seen.role()
+                || !known.position().history().equals(seen.position().history())) {
             suspect(node, "news");
         }
     }

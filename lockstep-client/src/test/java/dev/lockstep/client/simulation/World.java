@@ -89,10 +89,10 @@ final class World implements Scheduler {
     }
 
     boolean tellsStory() {
-return story != null;
-}
+        return story != null;
+    }
 
-void say(Supplier<String> what) {
+    void say(Supplier<String> what) {
         if (story != null && broken == null) {
             story.add(String.format(Locale.ROOT, "%9.3f ms  %s", now / 1e6, what.get()));
         }

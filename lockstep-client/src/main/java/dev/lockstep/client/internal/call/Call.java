@@ -259,10 +259,10 @@ public final class Call {
             RedisException why = why(now, when, trouble);
             if (STATE.compareAndSet(this, now, ENDED)) {
                 ended(true);
-Runnable own = now == SENT ? takeFence() : null;
-if (own != null) {
-own.run();
-}
+                Runnable own = now == SENT ? takeFence() : null;
+                if (own != null) {
+                    own.run();
+                }
                 command.completeExceptionally(why);
                 return;
             }

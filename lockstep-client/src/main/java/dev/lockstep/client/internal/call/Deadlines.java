@@ -23,12 +23,17 @@ public final class Deadlines {
     private static final int STRIPES = 4;
 
     private final Scheduler scheduler;
-private final AtomicReferenceArray<@Nullable Call> newest = new AtomicReferenceArray<>(STRIPES);
+
+    /** Takes ended calls out of the queues in which they count against a limit. */
+    private final Runnable afterExpiry;
+
+    private final AtomicReferenceArray<@Nullable Call> newest = new AtomicReferenceArray<>(STRIPES);
 
     @GuardedBy("this")
     private final List<Call> open = new ArrayList<>();
 
-    public Deadlines(Scheduler scheduler) {
+    public Deadlines(Scheduler scheduler, Runnable afterExpiry) {
+        this.afterExpiry = afterExpiry;
         this.scheduler = scheduler;
     }
 
@@ -41,12 +46,12 @@ private final AtomicReferenceArray<@Nullable Call> newest = new AtomicReferenceA
     private void expireIfShort(Call call) {
         long left = call.deadline - call.invokedAt;
         if (left < 2 * SWEEP) {
-            scheduler.later(left, call::expire);
+            scheduler.later(left, () -> expire(call.isDone() ? List.of() : List.of(call)));
         }
     }
 
     public void addAll(List<Call> calls) {
-calls.forEach(this::expireIfShort);
+        calls.forEach(this::expireIfShort);
         for (int i = 1; i < calls.size(); i++) {
             calls.get(i).addedBefore = calls.get(i - 1);
         }
@@ -65,8 +70,9 @@ calls.forEach(this::expireIfShort);
         } while (!newest.compareAndSet(stripe, before, last));
     }
 
-    /** Ends the calls that are due before the next sweep, so that none outlives its deadline. Returns their number. */
-    public int sweep(long now) {
+    /** Ends the calls that are due before the next sweep, so that none outlives its deadline. */
+    public void sweep() {
+        long now = scheduler.now();
         List<Call> due = new ArrayList<>();
         synchronized (this) {
             gather();
@@ -79,8 +85,14 @@ calls.forEach(this::expireIfShort);
                 return done;
             });
         }
-        due.forEach(Call::expire);
-        return due.size();
+        expire(due);
+    }
+
+    private void expire(List<Call> due) {
+        if (!due.isEmpty()) {
+            due.forEach(Call::expire);
+            afterExpiry.run();
+        }
     }
 
     /** Ends all open calls, wherever they wait. */

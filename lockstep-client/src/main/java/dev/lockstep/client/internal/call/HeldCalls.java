@@ -33,8 +33,10 @@ public final class HeldCalls {
 
     /** Appends a call that was accepted earlier, so the limits do not apply. */
     public void addLast(Call call) {
-        queue.addLast(call);
-        bounds.added(call.request.length());
+        if (!call.isDone()) { // otherwise it would count against the bounds until the next sweep
+            queue.addLast(call);
+            bounds.added(call.request.length());
+        }
     }
 
     /** Puts calls that had been sent back at the head. They were accepted earlier, so the limits do not apply. */

@@ -71,6 +71,11 @@ public record Redirect(Kind kind, int slot, @Nullable NodeAddress node, String t
         return kind == Kind.ASK || kind == Kind.TRYAGAIN;
     }
 
+    /** Whether the cluster is up, but no shard owns the slot. */
+    public boolean isOfUncoveredSlot() {
+        return kind == Kind.CLUSTERDOWN && text.contains("not served");
+    }
+
     /** The same redirect, with the address under which this client knows the node. */
     public Redirect towards(UnaryOperator<NodeAddress> known) {
         return node == null ? this : new Redirect(kind, slot, known.apply(node), text);

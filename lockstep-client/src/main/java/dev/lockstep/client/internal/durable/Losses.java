@@ -9,6 +9,7 @@ import dev.lockstep.client.internal.history.Lineage;
 import dev.lockstep.client.internal.history.Mark;
 import dev.lockstep.client.internal.link.NodeLink;
 import dev.lockstep.client.internal.link.ShardContext;
+import dev.lockstep.client.internal.primary.PrimaryLane;
 import dev.lockstep.client.internal.replica.Replicas;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
@@ -28,11 +29,11 @@ public final class Losses {
     private final Repair repair;
     private final AtomicBoolean asking = new AtomicBoolean();
 
-    public Losses(ShardContext shard, Replicas replicas, long journalBytes) {
+    public Losses(ShardContext shard, PrimaryLane primary, Replicas replicas, long journalBytes) {
         this.shard = shard;
         this.replicas = replicas;
         this.journal = new WriteJournal(journalBytes);
-        this.repair = new Repair(shard, this);
+        this.repair = new Repair(shard, primary, replicas, this);
     }
 
     /**
@@ -122,7 +123,7 @@ public final class Losses {
 
     private void report(@Nullable LostWrites lost) {
         if (lost != null) {
-            repair.wants(lost.writes());
+            repair.add(lost.writes());
             shard.events.writesLost(lost);
         }
     }
@@ -132,7 +133,7 @@ public final class Losses {
         journal.clear();
     }
 
-    /** Sends a new primary the deletions of the keys with lost writes; false if there are none. */
+    /** See {@link Repair#sendOn}. */
     public boolean repairOn(NodeLink link) {
         return repair.sendOn(link);
     }

@@ -10,6 +10,9 @@ import dev.lockstep.client.internal.command.Request;
 import dev.lockstep.client.internal.link.Attempt;
 import dev.lockstep.client.internal.link.NodeLink;
 import dev.lockstep.client.internal.link.ShardContext;
+import dev.lockstep.client.internal.primary.PrimaryLane;
+import dev.lockstep.client.internal.replica.Replicas;
+import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.KeySlot;
 import io.lettuce.core.protocol.CommandType;
 import java.nio.ByteBuffer;
@@ -19,94 +22,132 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
-/** Deletes the keys that a failover left with an old value. Remembers each until a primary has deleted it. Thread-safe. */
+/** The keys that a failover has left with an old value, until the primary has deleted them. Thread-safe. */
 final class Repair {
-    /* The lane sends the deletions to a new primary before the held calls, so no reply to a call shows these keys. If that primary is
-     * lost before it has answered, the next one gets the deletions. */
+    /* The primary's lane holds all calls until the deletions are answered, and no replica answers a read meanwhile. If the link is
+     * lost before that, the next link gets the deletions. */
 
     private static final Logger log = LoggerFactory.getLogger(Repair.class);
     private static final int KEYS_AT_ONCE = 500;
+    private static final long RETRY = TimeUnit.MILLISECONDS.toNanos(20);
 
     private final ShardContext shard;
+    private final PrimaryLane primary;
+    private final Replicas replicas;
     private final Losses losses;
 
     @GuardedBy("this")
     private final Set<ByteBuffer> unsent = new LinkedHashSet<>();
 
-    Repair(ShardContext shard, Losses losses) {
+    @GuardedBy("this")
+    private int unanswered;
+
+    Repair(ShardContext shard, PrimaryLane primary, Replicas replicas, Losses losses) {
         this.shard = shard;
+        this.primary = primary;
+        this.replicas = replicas;
         this.losses = losses;
     }
 
-    /** Queues the keys of those writes that ask for a repair. The next {@link #sendOn} deletes them. */
-    synchronized void wants(List<LostWrites.Write> lost) {
-        for (LostWrites.Write write : lost) {
-            if (write.repaired()) {
+    /** Has the keys of these writes deleted, as far as their views ask for that. */
+    void add(List<LostWrites.Write> lost) {
+        List<LostWrites.Write> wanted =
+                lost.stream().filter(LostWrites.Write::repaired).toList();
+        if (wanted.isEmpty()) {
+            return;
+        }
+        synchronized (this) {
+            for (LostWrites.Write write : wanted) {
                 byte[] key = new byte[write.key().remaining()];
                 write.key().duplicate().get(key);
                 unsent.add(ByteBuffer.wrap(key));
             }
+            shard.history.repairBegins();
         }
+        primary.repairDue();
     }
 
-    /** Sends the deletions of the queued keys; false if there are none. */
-    boolean sendOn(NodeLink link) {
+    /** Sends the deletions that are not under way yet. Returns whether all keys are deleted. Runs under the lane's lock. */
+    synchronized boolean sendOn(NodeLink link) {
         Map<Integer, List<ByteBuffer>> bySlot = new LinkedHashMap<>();
-        synchronized (this) {
-            for (ByteBuffer key : unsent) {
-                int slot = shard.slotsMove ? KeySlot.of(key) : -1;
-                bySlot.computeIfAbsent(slot, s -> new ArrayList<>()).add(key);
-            }
-            unsent.clear();
+        for (ByteBuffer key : unsent) {
+            bySlot.computeIfAbsent(shard.slotsMove ? KeySlot.of(key) : -1, slot -> new ArrayList<>())
+                    .add(key);
         }
-        for (List<ByteBuffer> some : bySlot.values()) {
-            for (int from = 0; from < some.size(); from += KEYS_AT_ONCE) {
-                List<ByteBuffer> chunk = some.subList(from, Math.min(some.size(), from + KEYS_AT_ONCE));
-                Removal removal = new Removal(chunk);
-                if (!link.send(OwnCommand.number(CommandType.UNLINK, chunk.toArray()), removal)) {
-                    removal.lost();
+        unsent.clear();
+        for (List<ByteBuffer> keys : bySlot.values()) {
+            for (int from = 0; from < keys.size(); from += KEYS_AT_ONCE) {
+                Deletion deletion = new Deletion(keys.subList(from, Math.min(keys.size(), from + KEYS_AT_ONCE)));
+                unanswered++;
+                if (!link.send(OwnCommand.number(CommandType.UNLINK, deletion.keys.toArray()), deletion)) {
+                    deletion.lost();
                 }
             }
         }
-        return !bySlot.isEmpty();
+        boolean done = unanswered == 0;
+        if (done && shard.history.isRepairing()) {
+            shard.history.repairEnds(primary.now());
+        }
+        return done;
     }
 
-    private final class Removal implements Attempt.Own {
-        private final List<ByteBuffer> removed;
+    /** Whether the shard will accept the deletion later: the node is no primary, or the whole cluster is down. */
+    private boolean isPassing(String error, NodeAddress node) {
+        Redirect redirect = shard.redirect(error, node);
+        if (redirect == null) {
+            return Redirect.isOfNoPrimary(error);
+        }
+        return redirect.kind() == Redirect.Kind.CLUSTERDOWN
+                ? !redirect.isOfUncoveredSlot()
+                : redirect.node() != null && replicas.has(redirect.node());
+    }
 
-        Removal(List<ByteBuffer> removed) {
-            this.removed = List.copyOf(removed);
+    private final class Deletion implements Attempt.Own {
+        final List<ByteBuffer> keys;
+
+        Deletion(List<ByteBuffer> keys) {
+            this.keys = keys;
         }
 
         @Override
         public void answered(Attempt attempt) {
             String error = attempt.error();
-            if (Redirect.isOfNoPrimary(error)) {
+            if (error != null && isPassing(error, attempt.link.address)) {
                 lost();
-            } else if (error == null) {
-                shard.counters.repaired.add(removed.size());
-                // The deletion is a write too. If the next failover loses it, the old values return.
-                losses.wrote(
-                        attempt.mark, Request.of(CommandType.UNLINK, removed), KeySpec.ALL, RepairPolicy.INVALIDATE);
+                return;
+            }
+            if (error == null) {
+                shard.counters.repaired.add(keys.size());
+                // If the next failover loses this deletion, the keys have their old values again.
+                losses.wrote(attempt.mark, Request.of(CommandType.UNLINK, keys), KeySpec.ALL, RepairPolicy.INVALIDATE);
             } else {
                 log.warn(
                         "Shard {}: {} keys with lost writes could not be removed from {}, and may show an old value: {}",
                         shard.name(),
-                        removed.size(),
+                        keys.size(),
                         attempt.link,
                         error);
             }
+            synchronized (Repair.this) {
+                unanswered--;
+            }
+            primary.repairDue();
         }
 
-        /** The next primary gets the keys. */
+        /** Counts as unanswered during the pause, so that other replies do not make the lane send it again at once. */
         @Override
         public void lost() {
-            synchronized (Repair.this) {
-                unsent.addAll(removed);
-            }
+            shard.scheduler.later(RETRY, () -> {
+                synchronized (Repair.this) {
+                    unanswered--;
+                    unsent.addAll(keys);
+                }
+                primary.repairDue();
+            });
         }
     }
 }

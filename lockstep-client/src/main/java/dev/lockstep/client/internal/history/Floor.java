@@ -91,9 +91,9 @@ public final class Floor implements ReuseTerms.Seen {
     public void lose() {
         Lineage lineage = shard.lineage();
         if (lineage != null) {
-raise(buckets, lineage.start());
-}
-report(null, lineage == null ? "" : lineage.history());
+            raise(buckets, lineage.start());
+        }
+        report(null, lineage == null ? "" : lineage.history());
     }
 
     private void report(@Nullable Position seen, String history) {

@@ -12,9 +12,9 @@ import org.jspecify.annotations.Nullable;
  */
 public record Lineage(Position start, HistoryGraph graph) {
 
-public String history() {
-return start.history();
-}
+    public String history() {
+        return start.history();
+    }
 
     /** Whether {@code seen} has survived in this lineage. */
     public HistoryGraph.Fate fate(Position seen) {

@@ -37,6 +37,8 @@ public final class ShardHistory {
     /** A replica below this mark may still have keys that a repair has deleted. */
     private final AtomicReference<@Nullable Mark> repaired = new AtomicReference<>();
 
+    private volatile boolean repairing;
+
     public ShardHistory(String name, HistoryGraph graph) {
         this.name = name;
         this.graph = graph;
@@ -126,9 +128,18 @@ public final class ShardHistory {
         arrival.accumulateAndGet(now, ShardHistory::later);
     }
 
-    /** A repair deletes keys before this mark. */
-    public void repairs(Mark now) {
+    /** Until the repair ends, only the primary's lane may take reads that have a promise. */
+    public void repairBegins() {
+        repairing = true;
+    }
+
+    public boolean isRepairing() {
+        return repairing;
+    }
+
+    public void repairEnds(Mark now) {
         repaired.accumulateAndGet(now, ShardHistory::later);
+        repairing = false;
     }
 
     /** The mark that a replica must have reached for any read with a promise; null if no slot has arrived and nothing was repaired. */
@@ -157,7 +168,7 @@ public final class ShardHistory {
             slotArrives(afterwards);
         }
         if (repaired.get() != null) {
-            repairs(afterwards);
+            repaired.accumulateAndGet(afterwards, ShardHistory::later);
         }
         return lost;
     }

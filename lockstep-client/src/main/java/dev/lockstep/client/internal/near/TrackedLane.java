@@ -92,7 +92,7 @@ public final class TrackedLane implements TrackingPeriod.Shard {
     /** Sends a read; false if the lane has no usable link. */
     public boolean send(Call call) {
         NodeLink to = usable;
-        if (to == null) {
+        if (to == null || shard.history.isRepairing()) {
             return false;
         }
         if (call.floor(shard.history).unknown(call.bucket) != null) {

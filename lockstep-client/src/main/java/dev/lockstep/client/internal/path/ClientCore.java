@@ -41,20 +41,15 @@ public final class ClientCore {
             OnRollback onRollback,
             Floors floors) {
         this.environment = environment;
-        this.deadlines = new Deadlines(environment.scheduler());
-this.routes = new Routes(environment, limits);
+
+        this.routes = new Routes(environment, limits);
+        this.deadlines = new Deadlines(environment.scheduler(), routes::sweep);
         this.keyTimeouts = new KeyTimeouts(keyTimeouts);
         long timeout = environment.deployment().timeout().toNanos();
         this.policy = new Policy(
                 Freshness.PRIMARY, false, timeout, Confirmation.NONE, RepairPolicy.REPORT, onRollback, floors);
         this.blockingCommands = new BlockingCommands(path(policy.onRollback(OnRollback.REPORT), StringCodec.UTF8));
-        environment.scheduler().every(Deadlines.SWEEP, this::sweep);
-    }
-
-    private void sweep() {
-        if (deadlines.sweep(now()) > 0) {
-            routes.sweep();
-        }
+        environment.scheduler().every(Deadlines.SWEEP, deadlines::sweep);
     }
 
     public long now() {

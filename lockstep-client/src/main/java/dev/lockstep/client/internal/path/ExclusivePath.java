@@ -208,9 +208,9 @@ public final class ExclusivePath implements Dispatcher {
         pending.removeIf(former -> former.call.isDone());
         pending.add(entry);
         if (!call.traits.isRead()) {
-call.fenceIfUnanswered(() -> shard.primary.fence(identity));
-}
-core.deadlines.add(call);
+            call.fenceIfUnanswered(() -> shard.primary.fence(identity));
+        }
+        core.deadlines.add(call);
         closeWhenUnanswered(command);
         RedisCommand<?, ?, ?> observed = observed(command, entry);
         onLoop(() -> {
@@ -290,8 +290,8 @@ core.deadlines.add(call);
     /** Runs on the event loop before the caller gets the reply, so that the session's later reads see the write. */
     private void answered(Entry entry, ObservedCommand<?, ?, ?> reply) {
         Call call = entry.call;
-call.takeFence();
-String error = reply.reply().getError();
+        call.takeFence();
+        String error = reply.reply().getError();
         Redirect redirect = shard.context.redirect(error, address);
         if (redirect != null) {
             core.routes.moved(slot, redirect, shard);
@@ -341,12 +341,12 @@ String error = reply.reply().getError();
     private void lost() {
         dead = true;
         shard.exclusives.remove(follower);
-        
+
         for (Entry entry = pending.poll(); entry != null; entry = pending.poll()) {
-            
+
             fail(entry);
         }
-        
+
         if (!closing.get()) {
             shard.context.suspect(address, "exclusive connection lost");
         }

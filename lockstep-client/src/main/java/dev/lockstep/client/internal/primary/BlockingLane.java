@@ -109,16 +109,16 @@ public final class BlockingLane {
     private void dropIfEnded(NodeLink link) {
         if (link.hasOnlyEndedCalls()) {
             fence(link);
-}
-}
+        }
+    }
 
-private void fence(NodeLink link) {
-primary.fence(link.identity);
-link.close();
-}
+    private void fence(NodeLink link) {
+        primary.fence(link.identity);
+        link.close();
+    }
 
     private void send(Call call, NodeLink link) {
-call.fenceIfUnanswered(() -> fence(link));
+        call.fenceIfUnanswered(() -> fence(link));
         if (call.isDone()) {
             release(link);
         } else if (!link.send(call)) {
@@ -173,10 +173,10 @@ call.fenceIfUnanswered(() -> fence(link));
 
         @Override
         public void replied(Attempt attempt, Call call, NodeLink link) {
-if (call.takeFence() != null) {
-release(link);
-}
-String error = attempt.error();
+            if (call.takeFence() != null) {
+                release(link);
+            }
+            String error = attempt.error();
             if (Redirect.isOfNoPrimary(error) || (error != null && error.startsWith("UNBLOCKED"))) {
                 shard.suspect(link.address, String.valueOf(error));
                 retry(call);

@@ -1,5 +1,7 @@
 package dev.lockstep.client.internal.primary;
 
+import org.jspecify.annotations.Nullable;
+
 /**
  * What a {@link PrimaryLane} does next: a pure function of its state and of what happened.
  *
@@ -15,6 +17,8 @@ record LaneDecision(State next, Action action) {
         CONNECTING,
         /** The lane has a link. The sessions learn what was lost before any call uses it. */
         PREPARING,
+        /** The lane waits until the primary has deleted the keys that a failover left with old values. */
+        REPAIRING,
         /** Calls go straight to the link. */
         OPEN,
         /** The link has not answered within the socket timeout. */
@@ -33,6 +37,10 @@ record LaneDecision(State next, Action action) {
         CONNECTED,
         CONNECT_FAILED,
         PREPARED,
+        /** There are keys to delete, or the primary has answered a deletion. */
+        REPAIR_DUE,
+        /** No key is left to delete. */
+        REPAIRED,
         SILENCE,
         /** The silence lasts for seconds, although the server answers elsewhere or slots wait to leave the shard. */
         LONG_SILENCE,
@@ -51,7 +59,9 @@ record LaneDecision(State next, Action action) {
         RETRY_LATER,
         /** Take the new link, and check what its history lacks. */
         PREPARE,
-        /** Send the repairs, and then the held calls in order. */
+        /** Send the deletions, if there are any. */
+        REPAIR,
+        /** Send the held calls in order. */
         RELEASE,
         /** Have the topology probe the primary. */
         SUSPECT,
@@ -62,28 +72,62 @@ record LaneDecision(State next, Action action) {
     }
 
     static LaneDecision of(State state, Event event) {
-        LaneDecision stay = new LaneDecision(state, Action.NOTHING);
-        LaneDecision connect = new LaneDecision(State.CONNECTING, Action.CONNECT);
-        LaneDecision release = new LaneDecision(State.OPEN, Action.RELEASE);
-        LaneDecision retire = new LaneDecision(State.RETIRING, Action.RETIRE);
-        LaneDecision suspect = new LaneDecision(State.SILENT, Action.SUSPECT);
-        boolean usesLink = state == State.PREPARING || state == State.OPEN || state == State.SILENT;
-        boolean connecting = state == State.CONNECTING;
-        return switch (event) {
-            case SAME_PRIMARY, RETRY_DUE -> state == State.ABSENT ? connect : stay;
-            case OTHER_PRIMARY -> state == State.ABSENT || connecting ? connect : usesLink ? retire : stay;
-            case CONNECTED -> connecting ? new LaneDecision(State.PREPARING, Action.PREPARE) : stay;
-            case CONNECT_FAILED -> connecting ? new LaneDecision(State.ABSENT, Action.RETRY_LATER) : stay;
-            case PREPARED -> state == State.PREPARING ? release : stay;
-            case SILENCE -> state == State.OPEN ? suspect : stay;
-            case LONG_SILENCE ->
-                state == State.SILENT
-                        ? new LaneDecision(State.RETIRING, Action.DROP)
-                        : state == State.OPEN ? suspect : stay;
-            case REPLY -> state == State.SILENT ? release : stay;
-            case DEMOTED -> usesLink ? retire : stay;
-            case LINK_LOST -> usesLink || state == State.RETIRING ? connect : stay;
-            case CLOSE -> new LaneDecision(State.CLOSED, Action.NOTHING);
+        LaneDecision change = event == Event.CLOSE ? to(State.CLOSED, Action.NOTHING) : change(state, event);
+        return change == null ? to(state, Action.NOTHING) : change;
+    }
+
+    /** Null if the event changes nothing. */
+    private static @Nullable LaneDecision change(State state, Event event) {
+        return switch (state) {
+            case ABSENT ->
+                switch (event) {
+                    case SAME_PRIMARY, OTHER_PRIMARY, RETRY_DUE -> to(State.CONNECTING, Action.CONNECT);
+                    default -> null;
+                };
+            case CONNECTING ->
+                switch (event) {
+                    case OTHER_PRIMARY -> to(State.CONNECTING, Action.CONNECT);
+                    case CONNECTED -> to(State.PREPARING, Action.PREPARE);
+                    case CONNECT_FAILED -> to(State.ABSENT, Action.RETRY_LATER);
+                    default -> null;
+                };
+            case PREPARING -> event == Event.PREPARED ? to(State.REPAIRING, Action.REPAIR) : leaveLink(event);
+            case REPAIRING ->
+                switch (event) {
+                    case REPAIR_DUE -> to(State.REPAIRING, Action.REPAIR);
+                    case REPAIRED -> to(State.OPEN, Action.RELEASE);
+                    case SILENCE -> to(State.REPAIRING, Action.SUSPECT);
+                    case LONG_SILENCE -> to(State.RETIRING, Action.DROP);
+                    default -> leaveLink(event);
+                };
+            case OPEN ->
+                switch (event) {
+                    case REPAIR_DUE -> to(State.REPAIRING, Action.REPAIR);
+                    case SILENCE, LONG_SILENCE -> to(State.SILENT, Action.SUSPECT);
+                    default -> leaveLink(event);
+                };
+            case SILENT ->
+                switch (event) {
+                    case REPAIR_DUE -> to(State.REPAIRING, Action.REPAIR);
+                    case REPLY -> to(State.OPEN, Action.RELEASE);
+                    case LONG_SILENCE -> to(State.RETIRING, Action.DROP);
+                    default -> leaveLink(event);
+                };
+            case RETIRING -> event == Event.LINK_LOST ? to(State.CONNECTING, Action.CONNECT) : null;
+            case CLOSED -> null;
         };
+    }
+
+    /** The events that end the use of a link in every state. */
+    private static @Nullable LaneDecision leaveLink(Event event) {
+        return switch (event) {
+            case OTHER_PRIMARY, DEMOTED -> to(State.RETIRING, Action.RETIRE);
+            case LINK_LOST -> to(State.CONNECTING, Action.CONNECT);
+            default -> null;
+        };
+    }
+
+    private static LaneDecision to(State next, Action action) {
+        return new LaneDecision(next, action);
     }
 }

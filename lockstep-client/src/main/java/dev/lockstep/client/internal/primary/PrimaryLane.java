@@ -61,8 +61,8 @@ public final class PrimaryLane {
         /** Takes a new link before any call does. The mark covers everything that its server has executed. */
         void movedTo(NodeLink link, Mark afterwards);
 
-        /** Sends the deletions that must come before the held calls. Runs under the lane's lock. */
-        void repairOn(NodeLink link);
+        /** Sends the deletions that must come before the held calls; true if none is left. Runs under the lane's lock. */
+        boolean repairOn(NodeLink link);
 
         /** Whether the node belongs to this shard. */
         boolean has(NodeAddress node);
@@ -123,6 +123,11 @@ public final class PrimaryLane {
         switch (decision.action()) {
             case CONNECT -> connect(Objects.requireNonNull(target));
             case RETRY_LATER -> shard.scheduler.later(RETRY.nanos(failures++), this::retry);
+            case REPAIR -> {
+                if (owner.repairOn(link())) {
+                    on(Event.REPAIRED);
+                }
+            }
             case RELEASE -> release(link());
             case SUSPECT -> shard.suspect(link().address, "no answer within the socket timeout");
             case RETIRE -> {
@@ -336,6 +341,10 @@ public final class PrimaryLane {
         on(Event.REPLY, from);
     }
 
+    public synchronized void repairDue() {
+        on(Event.REPAIR_DUE);
+    }
+
     /** Fences another connection to the primary, which has ended with an unanswered write. */
     public synchronized void fence(LinkIdentity other) {
         fence.unanswered(other);
@@ -348,7 +357,7 @@ public final class PrimaryLane {
     @GuardedBy("this")
     private void release(NodeLink to) {
         fence.close(to);
-        owner.repairOn(to);
+
         held.drain(call -> sendOn(to, call));
         open = to;
     }

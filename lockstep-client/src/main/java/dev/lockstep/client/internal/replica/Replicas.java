@@ -142,6 +142,10 @@ public final class Replicas {
 
     /** Requires the replica to have reached the policy's position, and the shard's last arrival of a slot or repair. */
     private void require(Call call, @Nullable Position required) {
+        if (shard.history.isRepairing()) {
+            askPrimary(call);
+            return;
+        }
         Mark arrival = shard.history.arrival();
         if (arrival == null) {
             call.required = required;

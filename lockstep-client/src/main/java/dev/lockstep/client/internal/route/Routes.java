@@ -281,7 +281,7 @@ public final class Routes {
             }
             case TRYAGAIN -> cross(call, from, from, pause, redirect.text());
             case CLUSTERDOWN -> {
-                if (limits.uncovered() == OnUncovered.FAIL && redirect.text().contains("not served")) {
+                if (limits.uncovered() == OnUncovered.FAIL && redirect.isOfUncoveredSlot()) {
                     call.fail(new NotSentException(call.name() + " was not executed: " + redirect.text()));
                 } else {
                     cross(call, from, from, pause, redirect.text());

@@ -59,7 +59,7 @@ public final class ShardRoute implements CallDestination, PrimaryLane.Owner, Rep
         this.tracked = new TrackedLane(context, primary, this, routes.trackers);
         this.blocking = new BlockingLane(context, primary, this);
         this.commit = new GroupCommit(history, replicas::copies, context.counters);
-        this.losses = new Losses(context, replicas, limits.journalBytes());
+        this.losses = new Losses(context, primary, replicas, limits.journalBytes());
     }
 
     public String name() {
@@ -254,10 +254,8 @@ public final class ShardRoute implements CallDestination, PrimaryLane.Owner, Rep
     }
 
     @Override
-    public void repairOn(NodeLink link) {
-        if (losses.repairOn(link)) {
-            history.repairs(primary.now());
-        }
+    public boolean repairOn(NodeLink link) {
+        return losses.repairOn(link);
     }
 
     @Override

@@ -141,7 +141,8 @@ class WriteJournalTest {
     @Test
     void whatEveryReplicaHeldIsToldWithoutItsNameIfAServerComesBackWithLess() {
         set(at(OLD, 100), "a");
-        assertThat(journal.confirmed(100, new Lineage(new Position(OLD, 0), graph))).isFalse();
+        assertThat(journal.confirmed(100, new Lineage(new Position(OLD, 0), graph)))
+                .isFalse();
         assertThat(journal.rebased("s", promotedAt(100)))
                 .as("all of it is there")
                 .isNull();
@@ -157,8 +158,10 @@ class WriteJournalTest {
                 .isNull();
 
         set(at("old snapshot", 120), "b");
-        assertThat(journal.confirmed(120, new Lineage(new Position("old snapshot", 0), graph))).isFalse();
-        assertThat(journal.rebased("s", new Lineage(new Position("empty", 0), graph)).confirmedToo())
+        assertThat(journal.confirmed(120, new Lineage(new Position("old snapshot", 0), graph)))
+                .isFalse();
+        assertThat(journal.rebased("s", new Lineage(new Position("empty", 0), graph))
+                        .confirmedToo())
                 .isTrue();
     }
 }

@@ -6,6 +6,7 @@ import dev.lockstep.client.internal.primary.LaneDecision.Action;
 import dev.lockstep.client.internal.primary.LaneDecision.Event;
 import dev.lockstep.client.internal.primary.LaneDecision.State;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
@@ -13,21 +14,32 @@ import org.junit.jupiter.params.provider.MethodSource;
 
 class LaneDecisionTest {
 
-    /** A column for each state. A cell has the next state and the action. A dot means that nothing changes. */
+    /** The state, its events, the next state, and the action. Every other pair must change nothing. */
     private static final String TABLE = """
-            event           ABSENT              CONNECTING          PREPARING           OPEN                SILENT              RETIRING            CLOSED
-            SAME_PRIMARY    CONNECTING/CONNECT  .                   .                   .                   .                   .                   .
-            OTHER_PRIMARY   CONNECTING/CONNECT  CONNECTING/CONNECT  RETIRING/RETIRE     RETIRING/RETIRE     RETIRING/RETIRE     .                   .
-            RETRY_DUE       CONNECTING/CONNECT  .                   .                   .                   .                   .                   .
-            CONNECTED       .                   PREPARING/PREPARE   .                   .                   .                   .                   .
-            CONNECT_FAILED  .                   ABSENT/RETRY_LATER  .                   .                   .                   .                   .
-            PREPARED        .                   .                   OPEN/RELEASE        .                   .                   .                   .
-            SILENCE         .                   .                   .                   SILENT/SUSPECT      .                   .                   .
-            LONG_SILENCE    .                   .                   .                   SILENT/SUSPECT      RETIRING/DROP       .                   .
-            REPLY           .                   .                   .                   .                   OPEN/RELEASE        .                   .
-            DEMOTED         .                   .                   RETIRING/RETIRE     RETIRING/RETIRE     RETIRING/RETIRE     .                   .
-            LINK_LOST       .                   .                   CONNECTING/CONNECT  CONNECTING/CONNECT  CONNECTING/CONNECT  CONNECTING/CONNECT  .
-            CLOSE           CLOSED/NOTHING      CLOSED/NOTHING      CLOSED/NOTHING      CLOSED/NOTHING      CLOSED/NOTHING      CLOSED/NOTHING      .
+            ABSENT      SAME_PRIMARY OTHER_PRIMARY RETRY_DUE   ->  CONNECTING  CONNECT
+            CONNECTING  OTHER_PRIMARY                          ->  CONNECTING  CONNECT
+            CONNECTING  CONNECTED                              ->  PREPARING   PREPARE
+            CONNECTING  CONNECT_FAILED                         ->  ABSENT      RETRY_LATER
+            PREPARING   PREPARED                               ->  REPAIRING   REPAIR
+            PREPARING   OTHER_PRIMARY DEMOTED                  ->  RETIRING    RETIRE
+            PREPARING   LINK_LOST                              ->  CONNECTING  CONNECT
+            REPAIRING   REPAIR_DUE                             ->  REPAIRING   REPAIR
+            REPAIRING   REPAIRED                               ->  OPEN        RELEASE
+            REPAIRING   SILENCE                                ->  REPAIRING   SUSPECT
+            REPAIRING   LONG_SILENCE                           ->  RETIRING    DROP
+            REPAIRING   OTHER_PRIMARY DEMOTED                  ->  RETIRING    RETIRE
+            REPAIRING   LINK_LOST                              ->  CONNECTING  CONNECT
+            OPEN        REPAIR_DUE                             ->  REPAIRING   REPAIR
+            OPEN        SILENCE LONG_SILENCE                   ->  SILENT      SUSPECT
+            OPEN        OTHER_PRIMARY DEMOTED                  ->  RETIRING    RETIRE
+            OPEN        LINK_LOST                              ->  CONNECTING  CONNECT
+            SILENT      REPAIR_DUE                             ->  REPAIRING   REPAIR
+            SILENT      REPLY                                  ->  OPEN        RELEASE
+            SILENT      LONG_SILENCE                           ->  RETIRING    DROP
+            SILENT      OTHER_PRIMARY DEMOTED                  ->  RETIRING    RETIRE
+            SILENT      LINK_LOST                              ->  CONNECTING  CONNECT
+            RETIRING    LINK_LOST                              ->  CONNECTING  CONNECT
+            ANY         CLOSE                                  ->  CLOSED      NOTHING
             """;
 
     private static Stream<Arguments> everyPair() {
@@ -38,20 +50,15 @@ class LaneDecisionTest {
     @ParameterizedTest
     @MethodSource("everyPair")
     void theLaneDoesWhatTheTableSays(State state, Event event) {
-        String[] cell =
-                row(event.name()).get(row("event").indexOf(state.name())).split("/");
-        LaneDecision expected = cell[0].equals(".")
-                ? new LaneDecision(state, Action.NOTHING)
-                : new LaneDecision(State.valueOf(cell[0]), Action.valueOf(cell[1]));
+        LaneDecision expected = TABLE.lines()
+                .map(line -> List.of(line.split(" +")))
+                .filter(row -> Set.of(state.name(), "ANY").contains(row.get(0)))
+                .filter(row -> row.subList(1, row.indexOf("->")).contains(event.name()))
+                .map(row -> new LaneDecision(
+                        State.valueOf(row.get(row.size() - 2)), Action.valueOf(row.get(row.size() - 1))))
+                .findFirst()
+                .orElse(new LaneDecision(state, Action.NOTHING));
 
         assertThat(LaneDecision.of(state, event)).isEqualTo(expected);
-    }
-
-    private static List<String> row(String name) {
-        return TABLE.lines()
-                .map(line -> List.of(line.split(" +")))
-                .filter(cells -> cells.get(0).equals(name))
-                .findFirst()
-                .orElseThrow(() -> new AssertionError("The table has no row " + name));
     }
 }
