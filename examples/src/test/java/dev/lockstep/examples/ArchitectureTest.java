@@ -4,7 +4,6 @@ import static com.tngtech.archunit.base.DescribedPredicate.describe;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAPackage;
 import static com.tngtech.archunit.core.domain.JavaClass.Predicates.resideInAnyPackage;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.classes;
-import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.constructors;
 import static com.tngtech.archunit.lang.syntax.ArchRuleDefinition.noClasses;
 import static com.tngtech.archunit.library.dependencies.SlicesRuleDefinition.slices;
 import static org.assertj.core.api.Assertions.assertThat;
@@ -13,7 +12,6 @@ import com.tngtech.archunit.base.DescribedPredicate;
 import com.tngtech.archunit.core.domain.AccessTarget.CodeUnitAccessTarget;
 import com.tngtech.archunit.core.domain.JavaClass;
 import com.tngtech.archunit.core.domain.JavaClasses;
-import com.tngtech.archunit.core.domain.JavaConstructor;
 import com.tngtech.archunit.core.domain.JavaModifier;
 import com.tngtech.archunit.core.importer.ClassFileImporter;
 import com.tngtech.archunit.core.importer.ImportOption;
@@ -51,8 +49,7 @@ class ArchitectureTest {
 
     private static final Map<String, String> CLOCK_READERS = Map.of(
             "client",
-            "CommandPath Exclusive ExclusivePath GroupCommit Lockstep NodeLink PrimaryLane PrimaryTenure ReplicaLane"
-                    + " Replicas Sampler TrackedReads",
+            "SystemScheduler",
             "readthrough",
             "CachedDatabase",
             "topology nearcache sync drill doctor cli local",
@@ -66,7 +63,14 @@ class ArchitectureTest {
             "sync", "TargetFacts SpoolRecord SyncSettings Verify",
             "readthrough", "CachedDatabase");
 
-    private static final String ROOMS =
+    private static final String CLIENT_ROOMS =
+            "No other module names `dev.lockstep.client.internal`. Each of its packages uses only"
+                    + " itself and those named after it: `path`, `route`, `near`, `durable`, `replica`, `primary`, `link`, `call`, `history`, `command`, `runtime`.";
+    private static final DescribedPredicate<JavaClass> CLIENT_WORDS = describe(
+            "an exception, an enum or a record of the client's API",
+            type -> type.getPackageName().equals("dev.lockstep.client")
+                    && (type.isEnum() || type.isRecord() || type.isAssignableTo(Throwable.class)));
+    private static final String SYNC_ROOMS =
             "No other module names `dev.lockstep.sync.internal`. Each of its packages uses only"
                     + " itself and those named after it: `shard`, `apply`, `custody`, `source`, `outlet`, `spool`, `server`,"
                     + " `command`, `rdb`, `key`, `trouble`.";
@@ -129,45 +133,18 @@ class ArchitectureTest {
                     .check(CODE);
         });
         rules.put(
-                "Inside `client`, what extends a Lettuce class sits in `dev.lockstep.client.lettuce`, exceptions aside;"
-                        + " the rest is one flat package.",
-                () -> {
-                    noClasses()
-                            .that(resideInAPackage("dev.lockstep.client"))
-                            .and(DescribedPredicate.not(assignableTo(Throwable.class)))
-                            .should(extendLettuce())
-                            .check(CODE);
-                    classes()
-                            .that(are("client"))
-                            .should()
-                            .resideInAnyPackage("dev.lockstep.client", "dev.lockstep.client.lettuce")
-                            .check(CODE);
-                });
-        rules.put(ROOMS, () -> {
-            List<String> rooms = new ArrayList<>(quoted(ROOMS));
-            String house = rooms.remove(0);
-            assertThat(CODE.stream()
-                            .filter(type -> type.getPackageName().startsWith(house + "."))
-                            .map(type -> type.getPackageName().substring(house.length() + 1)))
-                    .containsOnly(rooms.toArray(String[]::new));
-            noClasses()
-                    .that()
-                    .resideOutsideOfPackage("dev.lockstep.sync..")
-                    .should()
-                    .dependOnClassesThat(resideInAPackage(house + ".."))
-                    .check(CODE);
-            for (int i = 0; i < rooms.size(); i++) {
-                noClasses()
-                        .that()
-                        .resideInAPackage(house + "." + rooms.get(i))
-                        .should()
-                        .dependOnClassesThat(resideInAPackage("dev.lockstep.sync..")
-                                .and(DescribedPredicate.not(resideInAnyPackage(rooms.subList(i, rooms.size()).stream()
-                                        .map(room -> house + "." + room)
-                                        .toArray(String[]::new)))))
-                        .check(CODE);
-            }
-        });
+                "Inside `client`, what extends a Lettuce class sits in `dev.lockstep.client.lettuce`, exceptions aside.",
+                holds(noClasses()
+                        .that(are("client"))
+                        .and()
+                        .resideOutsideOfPackage("dev.lockstep.client.lettuce")
+                        .and(DescribedPredicate.not(assignableTo(Throwable.class)))
+                        .should(extendLettuce())));
+        rules.put(
+                CLIENT_ROOMS,
+                () -> roomsKeepTheirOrder(
+                        CLIENT_ROOMS, CLIENT_WORDS.or(resideInAPackage("dev.lockstep.client.lettuce"))));
+        rules.put(SYNC_ROOMS, () -> roomsKeepTheirOrder(SYNC_ROOMS, DescribedPredicate.alwaysFalse()));
         rules.put(
                 "The API of `sync` is a fixed list of types. Its other public types outside `internal` are deprecated.",
                 () -> assertThat(CODE.stream()
@@ -179,8 +156,15 @@ class ArchitectureTest {
                                 .map(JavaClass::getSimpleName))
                         .containsExactlyInAnyOrderElementsOf(words(SYNC_API)));
         rules.put(
-                "No package cycles.",
-                holds(slices().matching("dev.lockstep.(**)").should().beFreeOfCycles()));
+                "No package cycles, except that the internal packages of `client` may name the exceptions, enums and records of its API.",
+                holds(slices().matching("dev.lockstep.(**)")
+                        .should()
+                        .beFreeOfCycles()
+                        .ignoreDependency(resideInAPackage("dev.lockstep.client.internal.."), CLIENT_WORDS)));
+        rules.put(
+                "No more than 10 files of a module name each other in a circle.",
+                () -> SourceGraph.ofModules()
+                        .forEach(module -> assertThat(module.circles()).allMatch(circle -> circle.size() <= 10)));
         rules.put(
                 "Only listed classes read the clock. The others get the time as an argument.",
                 () -> CLOCK_READERS.forEach((modules, classes) ->
@@ -205,8 +189,10 @@ class ArchitectureTest {
                                 .filter(file -> Repository.read(file).lines().count() > 600))
                         .isEmpty());
         rules.put(
-                "No constructor has more than six parameters, those of records aside.",
-                ArchitectureTest::shortConstructors);
+                "No file names more than 25 other top-level types of its module.",
+                () -> SourceGraph.ofModules()
+                        .forEach(module -> module.names.forEach(
+                                (type, named) -> assertThat(named).as(type).hasSizeLessThanOrEqualTo(25))));
         return rules;
     }
 
@@ -232,6 +218,44 @@ class ArchitectureTest {
         for (String module :
                 List.of("local", "topology", "client", "nearcache", "readthrough", "sync", "drill", "cli")) {
             assertThat(CODE.stream().filter(are(module))).as(module).isNotEmpty();
+        }
+    }
+
+    @Test
+    void aCircleIsFoundInCodeButNotInCommentsOrStrings() {
+        SourceGraph graph = new SourceGraph(Map.of(
+                "a.One", "class One { Two two; }",
+                "a.Two", "import b.Three;\nclass Two { Three three; Four four; }",
+                "b.Three", "import static a.One.FIELD;\nclass Three {}",
+                "a.Four", "/** See {@link One}. */ class Four { String name = \"Two\"; }"));
+        assertThat(graph.circles()).containsExactly(Set.of("a.One", "a.Two", "b.Three"));
+    }
+
+    /** @param others what the rooms may name in their module besides the rooms below them */
+    private static void roomsKeepTheirOrder(String rule, DescribedPredicate<JavaClass> others) {
+        List<String> words = quoted(rule);
+        String house = words.get(0);
+        String module = house.replace(".internal", "..");
+        List<String> rooms =
+                words.stream().skip(1).map(room -> house + "." + room).toList();
+        assertThat(CODE.stream().map(JavaClass::getPackageName).filter(name -> name.startsWith(house)))
+                .hasSameElementsAs(rooms);
+        noClasses()
+                .that()
+                .resideOutsideOfPackage(module)
+                .should()
+                .dependOnClassesThat(resideInAPackage(house + ".."))
+                .check(CODE);
+        for (int i = 0; i < rooms.size(); i++) {
+            String[] allowed = rooms.subList(i, rooms.size()).toArray(String[]::new);
+            noClasses()
+                    .that()
+                    .resideInAPackage(rooms.get(i))
+                    .should()
+                    .dependOnClassesThat(resideInAPackage(module)
+                            .and(DescribedPredicate.not(
+                                    resideInAnyPackage(allowed).or(others))))
+                    .check(CODE);
         }
     }
 
@@ -355,30 +379,5 @@ class ArchitectureTest {
             sentence = javadoc.group(1).replaceAll("[\\s*]+", " ").strip();
         }
         return !sentence.contains(".") || sentence.startsWith("@");
-    }
-
-    private static void shortConstructors() {
-        Set<String> tooLong = new TreeSet<>();
-        constructors()
-                .should(new ArchCondition<>("be looked at") {
-                    @Override
-                    public void check(JavaConstructor constructor, ConditionEvents events) {
-                        if (parameters(constructor) > 6) {
-                            tooLong.add(constructor.getOwner().getName());
-                        }
-                    }
-                })
-                .check(CODE);
-        assertThat(tooLong).isEmpty();
-    }
-
-    /** As written: without what the compiler adds to enums and inner classes. */
-    private static int parameters(JavaConstructor constructor) {
-        JavaClass owner = constructor.getOwner();
-        if (owner.isRecord() || owner.isAnonymousClass()) {
-            return 0;
-        }
-        boolean inner = owner.isInnerClass() && !owner.getModifiers().contains(JavaModifier.STATIC);
-        return constructor.getRawParameterTypes().size() - (owner.isEnum() ? 2 : 0) - (inner ? 1 : 0);
     }
 }

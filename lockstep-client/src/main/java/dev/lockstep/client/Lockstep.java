@@ -375,6 +375,7 @@ public final class Lockstep implements AutoCloseable {
          * @deprecated the event loop makes all calls. To make many calls from one thread, use {@link View#batch} or {@link View#async()}
          */
         @Deprecated
+        @SuppressWarnings("InlineMeSuggester") // the annotation would be a further dependency of the API
         public Builder callerRunsLoop(boolean choice) {
             return this;
         }
