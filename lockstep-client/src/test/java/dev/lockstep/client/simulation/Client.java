@@ -35,6 +35,7 @@ final class Client implements LockstepListener {
 
     final SimulatedLockstep lockstep;
     final Limits limits;
+    final Promises promises;
 
     /** The session of the client's own views. */
     final Sight shared = new Sight(null);
@@ -60,9 +61,10 @@ final class Client implements LockstepListener {
     private long caughtUpAt = Long.MIN_VALUE;
     private long connections;
 
-    Client(World world, Servers servers, int number) {
+    Client(World world, Servers servers, Promises promises, int number) {
         this.world = world;
         this.servers = servers;
+        this.promises = promises;
         this.number = number;
         this.cutOffUntil = new long[servers.all.size()];
         this.reported = Arrays.stream(servers.primaries).map(Server::term).toArray(String[]::new);
@@ -140,6 +142,19 @@ final class Client implements LockstepListener {
     /** Whether the client has followed a replaced primary at any time since then, while such a server could still act as one. */
     boolean mayHaveUsedOldPrimary(long since) {
         return servers.everSplit && (isBehind() || caughtUpAt >= since);
+    }
+
+    /** When the client last announced a repair of the key, up to this time; -1 if it has not. */
+    long repairAnnouncedAt(String key, long until) {
+        long at = -1;
+        for (Loss loss : losses) {
+            if (loss.at <= until
+                    && loss.report.writes().stream()
+                            .anyMatch(lost -> lost.repaired() && lost.keyText().equals(key))) {
+                at = loss.at;
+            }
+        }
+        return at;
     }
 
     @Override

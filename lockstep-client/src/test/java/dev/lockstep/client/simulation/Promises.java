@@ -56,16 +56,23 @@ final class Promises {
         }
     }
 
-    void executed(Write write) {
+    void executed(Write write, Client client) {
         Operation call = write.operation;
         if (call == null) {
+            Operation deleted = write.replaced.operation;
+            boolean newer = deleted != null
+                    && deleted.caller.client == client
+                    && isShared(deleted)
+                    && deleted.calledAt > client.repairAnnouncedAt(write.key, world.now())
+                    && write.replaced.epoch == write.epoch;
+            require(!newer, 9, () -> "a repair has deleted what the later " + deleted + " wrote");
             return;
         }
         require(call.kind == Operation.Kind.SET || call.executions.isEmpty(), 8, () -> call + " has run twice");
         require(!(call.failure instanceof NotSentException), 10, () -> call + " has run after a NotSentException");
         for (Write before = write.replaced; before != null; before = before.replaced) {
             Operation other = before.operation;
-            if (other != null && other.number > call.number && other.caller.client == call.caller.client) {
+            if (other != null && other.number > call.number && other.caller.client == client) {
                 judgeOrder(write, before);
             }
         }
@@ -127,9 +134,10 @@ final class Promises {
             require(call.executions.isEmpty(), 10, () -> call + " has run, but its exception says that it has not");
             Client client = call.caller.client;
             long open = client.operations.stream()
-                    .filter(other -> other.endedAt >= world.now())
+                    .filter(other -> other.endedAt >= world.now() - MAY_END_EARLY)
                     .count();
-            boolean mayBeFull = 2 * open > client.limits.heldCalls(); // an MGET may count twice
+            boolean mayBeFull = 2 * open
+                    > client.limits.heldCalls(); // An MGET may count twice, and an ended call until the next sweep.
             require(timedOut || mayBeFull || !isShared(call), 6, () -> call + " did not wait for a primary");
         } else if (call.kind.isRead()) {
             boolean indirect =
@@ -211,23 +219,16 @@ final class Promises {
     }
 
     private void judgeRepair(Operation call, String key, List<Write> versions) {
-        long deletedAfter = -1;
-        for (Client.Loss loss : call.caller.client.losses) {
-            LostWrites report = loss.report();
-            if (report.forgotten() > 0 || report.confirmedToo()) {
-                deletedAfter = -1; // an earlier repair may be among the lost writes that the report cannot name
-            }
-            if (loss.at() < call.calledAt
-                    && report.writes().stream()
-                            .anyMatch(lost -> lost.repaired() && lost.keyText().equals(key))) {
-                deletedAfter = loss.at();
-            }
-        }
+        Client client = call.caller.client;
+        long announcedAt = client.repairAnnouncedAt(key, call.calledAt - 1);
         Write newest = versions.get(versions.size() - 1);
-        require(
-                newest.at >= deletedAfter || (call.hit && call.calledAt - deletedAfter < Caller.BOUND.toNanos()),
-                14,
-                () -> call + " has read " + newest + ", which a repair should have deleted");
+        if (newest.at < announcedAt && !(call.hit && call.calledAt - announcedAt < Caller.BOUND.toNanos())) {
+            // The repair itself may be among the lost writes that a later report cannot name.
+            boolean undone = client.losses.stream()
+                    .anyMatch(loss -> loss.at() > announcedAt
+                            && (loss.report().forgotten() > 0 || loss.report().confirmedToo()));
+            require(undone, 14, () -> call + " has read " + newest + ", which a repair should have deleted");
+        }
     }
 
     /** A primary has answered the call. The client must have reported each of its acknowledged writes that this primary lacks. */

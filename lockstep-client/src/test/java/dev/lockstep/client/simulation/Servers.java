@@ -6,7 +6,6 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
-import java.util.function.Consumer;
 import java.util.stream.IntStream;
 
 /** All simulated servers, and what the sentinels or the cluster bus do with them. It knows the true primaries and owners of slots. */
@@ -32,7 +31,6 @@ final class Servers {
     final long[] announcedAt;
 
     final List<Write> writes = new ArrayList<>();
-    Consumer<Write> onWrite = write -> {};
 
     /** Whether a server has ever acted as a primary after it was replaced. */
     boolean everSplit;
@@ -108,7 +106,6 @@ final class Servers {
         for (Server server : ofShard(write.server.shard)) {
             server.syncSoon();
         }
-        onWrite.accept(write);
     }
 
     void unlinkReplicasOf(Server primary) {

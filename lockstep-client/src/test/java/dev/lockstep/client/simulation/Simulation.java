@@ -39,7 +39,7 @@ final class Simulation {
         servers = new Servers(world, cluster ? 2 : 1, replicas);
         servers.all.forEach(server -> server.lag = world.oneIn(3) ? 30 * World.MILLIS : World.MILLIS);
         promises = new Promises(world, servers);
-        servers.onWrite = promises::executed;
+
         faults = new Faults(world, servers, clients);
     }
 
@@ -57,7 +57,7 @@ final class Simulation {
 
     private String run() {
         for (int i = world.oneIn(4) ? 2 : 1; i > 0; i--) {
-            clients.add(new Client(world, servers, clients.size() + 1));
+            clients.add(new Client(world, servers, promises, clients.size() + 1));
         }
         int count = 3 + world.below(3);
         for (int i = 0; i < count; i++) {

@@ -44,6 +44,9 @@ final class Socket implements Connection {
 
         void write(String key, String value) {
             written = server.write(key, value, operation);
+            if (client != null) {
+                client.promises.executed(written, client);
+            }
         }
 
         boolean blocksFor(double seconds) {

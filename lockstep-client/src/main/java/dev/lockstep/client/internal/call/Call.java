@@ -259,7 +259,7 @@ public final class Call {
             RedisException why = why(now, when, trouble);
             if (STATE.compareAndSet(this, now, ENDED)) {
                 ended(true);
-                Runnable own = now == SENT ? takeFence() : null;
+                Runnable own = now == SENT && !command.isDone() ? takeFence() : null;
                 if (own != null) {
                     own.run();
                 }

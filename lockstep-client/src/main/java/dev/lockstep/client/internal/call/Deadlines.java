@@ -32,6 +32,9 @@ public final class Deadlines {
     @GuardedBy("this")
     private final List<Call> open = new ArrayList<>();
 
+    /** Whether a call has expired since the last sweep. Confined to the timer thread. */
+    private boolean expired;
+
     public Deadlines(Scheduler scheduler, Runnable afterExpiry) {
         this.afterExpiry = afterExpiry;
         this.scheduler = scheduler;
@@ -46,7 +49,7 @@ public final class Deadlines {
     private void expireIfShort(Call call) {
         long left = call.deadline - call.invokedAt;
         if (left < 2 * SWEEP) {
-            scheduler.later(left, () -> expire(call.isDone() ? List.of() : List.of(call)));
+            scheduler.later(left, () -> expire(call));
         }
     }
 
@@ -85,13 +88,17 @@ public final class Deadlines {
                 return done;
             });
         }
-        expire(due);
+        due.forEach(this::expire);
+        if (expired) {
+            expired = false;
+            afterExpiry.run();
+        }
     }
 
-    private void expire(List<Call> due) {
-        if (!due.isEmpty()) {
-            due.forEach(Call::expire);
-            afterExpiry.run();
+    private void expire(Call call) {
+        if (!call.isDone()) {
+            call.expire();
+            expired = true;
         }
     }
 

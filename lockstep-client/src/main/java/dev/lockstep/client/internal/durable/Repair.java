@@ -81,10 +81,10 @@ final class Repair {
         unsent.clear();
         for (List<ByteBuffer> keys : bySlot.values()) {
             for (int from = 0; from < keys.size(); from += KEYS_AT_ONCE) {
-                Deletion deletion = new Deletion(keys.subList(from, Math.min(keys.size(), from + KEYS_AT_ONCE)));
+                Deletion deletion = new Deletion(link, keys.subList(from, Math.min(keys.size(), from + KEYS_AT_ONCE)));
                 unanswered++;
                 if (!link.send(OwnCommand.number(CommandType.UNLINK, deletion.keys.toArray()), deletion)) {
-                    deletion.lost();
+                    deletion.retry();
                 }
             }
         }
@@ -107,17 +107,19 @@ final class Repair {
     }
 
     private final class Deletion implements Attempt.Own {
+        final NodeLink link;
         final List<ByteBuffer> keys;
 
-        Deletion(List<ByteBuffer> keys) {
+        Deletion(NodeLink link, List<ByteBuffer> keys) {
+            this.link = link;
             this.keys = keys;
         }
 
         @Override
         public void answered(Attempt attempt) {
             String error = attempt.error();
-            if (error != null && isPassing(error, attempt.link.address)) {
-                lost();
+            if (error != null && isPassing(error, link.address)) {
+                retry();
                 return;
             }
             if (error == null) {
@@ -129,7 +131,7 @@ final class Repair {
                         "Shard {}: {} keys with lost writes could not be removed from {}, and may show an old value: {}",
                         shard.name(),
                         keys.size(),
-                        attempt.link,
+                        link,
                         error);
             }
             synchronized (Repair.this) {
@@ -138,9 +140,15 @@ final class Repair {
             primary.repairDue();
         }
 
-        /** Counts as unanswered during the pause, so that other replies do not make the lane send it again at once. */
+        /** The server may still execute it, and must not do so after a newer write. */
         @Override
         public void lost() {
+            primary.fence(link.identity);
+            retry();
+        }
+
+        /** Counts as unanswered during the pause, so that other replies do not make the lane send it again at once. */
+        void retry() {
             shard.scheduler.later(RETRY, () -> {
                 synchronized (Repair.this) {
                     unanswered--;

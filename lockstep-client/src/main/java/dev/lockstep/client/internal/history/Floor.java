@@ -165,8 +165,8 @@ public final class Floor implements ReuseTerms.Seen {
 
     /** Returns the cell as it is afterwards. */
     private Cell rebase(int bucket) {
+        Cell cell = cells.get(bucket); // first, or a cell of a newer lineage would look lost
         Lineage lineage = shard.lineage();
-        Cell cell = cells.get(bucket);
         if (lineage == null) {
             return cell;
         }

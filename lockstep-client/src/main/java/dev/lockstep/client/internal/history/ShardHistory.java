@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Set;
 import java.util.WeakHashMap;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -36,6 +37,9 @@ public final class ShardHistory {
 
     /** A replica below this mark may still have keys that a repair has deleted. */
     private final AtomicReference<@Nullable Mark> repaired = new AtomicReference<>();
+
+    /** From a new lineage until its lost writes are known, and from then until their keys are deleted. */
+    private volatile boolean seekingLosses;
 
     private volatile boolean repairing;
 
@@ -102,25 +106,29 @@ public final class ShardHistory {
      * Takes the primary's report. If it names a new history, reports a rollback to each session that has lost something.
      *
      * @param previous the same process's report before this one; null if another process was the primary until now
-     * @return the new lineage; null if the history is the same
+     * @param findLosses takes a new lineage, and begins any repair
      */
-    @Nullable
-    public Lineage follow(@Nullable ReplicationInfo previous, ReplicationInfo info) {
+    public void follow(@Nullable ReplicationInfo previous, ReplicationInfo info, Consumer<Lineage> findLosses) {
         Lineage next;
         synchronized (this) {
             String history = info.position().history();
             Lineage before = lineage;
             if (before != null && before.history().equals(history)) {
-                return null;
+                return;
             }
             graph.learnRenaming(previous, info);
             graph.learn(info);
             samples.clear();
             next = new Lineage(info.position(), graph);
+            seekingLosses = true;
             lineage = next;
         }
-        List.copyOf(floors).forEach(Floor::rebase);
-        return next;
+        try {
+            List.copyOf(floors).forEach(Floor::rebase);
+            findLosses.accept(next);
+        } finally {
+            seekingLosses = false;
+        }
     }
 
     /** The shard serves one more slot from this mark on. */
@@ -134,7 +142,7 @@ public final class ShardHistory {
     }
 
     public boolean isRepairing() {
-        return repairing;
+        return seekingLosses || repairing;
     }
 
     public void repairEnds(Mark now) {

@@ -290,7 +290,7 @@ public final class ExclusivePath implements Dispatcher {
     /** Runs on the event loop before the caller gets the reply, so that the session's later reads see the write. */
     private void answered(Entry entry, ObservedCommand<?, ?, ?> reply) {
         Call call = entry.call;
-        call.takeFence();
+
         String error = reply.reply().getError();
         Redirect redirect = shard.context.redirect(error, address);
         if (redirect != null) {
@@ -304,6 +304,7 @@ public final class ExclusivePath implements Dispatcher {
             reply.deliver(); // the command is only queued; the reply to EXEC counts
             return;
         }
+        call.takeFence();
         Mark mark = shard.primary.nowOn(identity.runId());
         if (mark == null) {
             call.floor(shard.history).lose(); // the node that executed the call is no longer the primary
@@ -364,8 +365,9 @@ public final class ExclusivePath implements Dispatcher {
     private void onLoop(Runnable action) {
         try {
             connection.execute(action);
-        } catch (RejectedExecutionException clientIsClosed) {
+        } catch (RejectedExecutionException | IllegalStateException closedOrLost) {
             dead = true;
+            shard.exclusives.remove(follower);
         }
     }
 

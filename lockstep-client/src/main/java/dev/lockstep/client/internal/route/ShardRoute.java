@@ -9,7 +9,6 @@ import dev.lockstep.client.internal.command.Redirect;
 import dev.lockstep.client.internal.durable.GroupCommit;
 import dev.lockstep.client.internal.durable.Losses;
 import dev.lockstep.client.internal.history.Floor;
-import dev.lockstep.client.internal.history.Lineage;
 import dev.lockstep.client.internal.history.Mark;
 import dev.lockstep.client.internal.history.ShardHistory;
 import dev.lockstep.client.internal.link.Attempt;
@@ -235,11 +234,10 @@ public final class ShardRoute implements CallDestination, PrimaryLane.Owner, Rep
 
     @Override
     public void follow(@Nullable ReplicationInfo previous, ReplicationInfo info) {
-        Lineage changed = history.follow(previous, info);
-        if (changed != null) {
+        history.follow(previous, info, changed -> {
             commit.rebased();
             losses.rebased(changed);
-        }
+        });
     }
 
     @Override

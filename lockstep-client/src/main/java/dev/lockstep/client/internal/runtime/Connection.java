@@ -13,7 +13,8 @@ import org.jspecify.annotations.Nullable;
  */
 public interface Connection {
 
-    /** Throws a {@code RejectedExecutionException} if the event loop has ended */
+    /** Throws a {@code RejectedExecutionException} if the event loop has ended, and may throw an {@code IllegalStateException} if the socket
+     * was lost before the first task. */
     void execute(Runnable task);
 
     boolean isEventLoop(Thread thread);

@@ -308,7 +308,8 @@ class GroupCommitSequenceTest {
         }
 
         private Lineage follow() {
-            return shard.follow(null, ReplicationInfo.parse("role:master\nmaster_replid:" + history));
+            shard.follow(null, ReplicationInfo.parse("role:master\nmaster_replid:" + history), changed -> {});
+            return shard.lineage();
         }
 
         private List<Replicas.Copy> copies() {
