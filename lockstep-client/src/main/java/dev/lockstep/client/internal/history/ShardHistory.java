@@ -14,7 +14,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The past of one shard: its primary's lineage, the last arrival of a slot, the last repair, and the floors of all sessions that have
+ * The past of one shard: its primary's lineage, the least that its replicas must have, and the floors of all sessions that have
  * seen the shard. Thread-safe.
  */
 public final class ShardHistory {
@@ -35,8 +35,8 @@ public final class ShardHistory {
     /** A replica below this mark may lack keys of the slot that arrived last. */
     private final AtomicReference<@Nullable Mark> arrival = new AtomicReference<>();
 
-    /** A replica below this mark may still have keys that a repair has deleted. */
-    private final AtomicReference<@Nullable Mark> repaired = new AtomicReference<>();
+    /** A replica below this mark may still have keys that a repair has deleted, or lack what a demoted primary has shown. */
+    private final AtomicReference<@Nullable Mark> required = new AtomicReference<>();
 
     /** From a new lineage until its lost writes are known, and from then until their keys are deleted. */
     private volatile boolean seekingLosses;
@@ -73,9 +73,9 @@ public final class ShardHistory {
     }
 
     /** As {@link Lineage#reaches}; false without a lineage. */
-    boolean reaches(Position copy, Position required) {
+    boolean reaches(Position copy, Position least) {
         Lineage known = lineage;
-        return known != null && known.reaches(copy, required);
+        return known != null && known.reaches(copy, least);
     }
 
     /** The further of two positions. */
@@ -146,14 +146,18 @@ public final class ShardHistory {
     }
 
     public void repairEnds(Mark now) {
-        repaired.accumulateAndGet(now, ShardHistory::later);
+        requireOfReplicas(now);
         repairing = false;
     }
 
-    /** The mark that a replica must have reached for any read with a promise; null if no slot has arrived and nothing was repaired. */
+    public void requireOfReplicas(Mark mark) {
+        required.accumulateAndGet(mark, ShardHistory::later);
+    }
+
+    /** The mark that a replica must have reached for any read with a promise; null if there is none. */
     @Nullable
     public Mark arrival() {
-        return later(arrival.get(), repaired.get());
+        return later(arrival.get(), required.get());
     }
 
     private static @Nullable Mark later(@Nullable Mark one, @Nullable Mark other) {
@@ -161,7 +165,7 @@ public final class ShardHistory {
     }
 
     /**
-     * The lane has a new link. The marks of arrival and repair move to it, since the new lineage may lack the old marks.
+     * The lane has a new link. Both marks move to it, since the new lineage may lack the old marks.
      *
      * @param afterwards covers everything that this primary has executed until now
      * @return whether keys that came with the last slot may be lost
@@ -175,8 +179,8 @@ public final class ShardHistory {
             lost = arrived.isSettled() && (position == null || fate(position) != HistoryGraph.Fate.SURVIVED);
             slotArrives(afterwards);
         }
-        if (repaired.get() != null) {
-            repaired.accumulateAndGet(afterwards, ShardHistory::later);
+        if (required.get() != null) {
+            requireOfReplicas(afterwards);
         }
         return lost;
     }

@@ -320,6 +320,9 @@ public final class PrimaryLane {
                 return;
             }
             if (info.role() != Role.PRIMARY) {
+                // It may have answered the last reads as a replica, with writes of the next primary that no mark
+                // covers.
+                shard.history.requireOfReplicas(last.awaitNext(new Mark(openings, Long.MAX_VALUE)));
                 if (on(Event.DEMOTED) == Action.RETIRE) {
                     log.info("{} of shard {} is no longer a primary", from.address, shard.name());
                 }
@@ -505,6 +508,9 @@ public final class PrimaryLane {
         }
         Mark afterwards = next.now(made);
         change.settleMarks(made.greeting, afterwards);
+        if (change.end() != null) { // the same as in reported(), if the link ended before that
+            shard.history.requireOfReplicas(afterwards);
+        }
         shard.heard(made.address, made.greeting, null);
         owner.follow(change.previous(), made.greeting);
         owner.movedTo(made, afterwards);
