@@ -165,7 +165,9 @@ public final class Call {
     /** Notes the shard or crossing that has the call from now on. */
     public void goesTo(CallDestination to) {
         destination = to;
-        asking = false;
+        if (asking) { // saves most calls a volatile write
+            asking = false;
+        }
     }
 
     /** What the call's session has seen of the shard. */

@@ -24,9 +24,17 @@ public final class Request {
     private final byte[] bytes;
     private final int length;
 
+    /** Where the first argument begins, and its length; -1 without arguments. Found once, while the bytes are in the cache. */
+    private final int firstAt;
+
+    private final int firstLength;
+
     private Request(byte[] bytes, int length) {
         this.bytes = bytes;
         this.length = length;
+        int size = behindName();
+        this.firstAt = size == length ? -1 : nextLine(size);
+        this.firstLength = size == length ? 0 : number(size + 1);
     }
 
     /**
@@ -91,15 +99,8 @@ public final class Request {
 
     /** A hash of the first argument, which is the key of every command that has only one key; 0 if there is none. */
     public int keyHash() {
-        int name = nextLine(nextLine(0)); // after *<count> and $<length>
-        int size = nextLine(name);
-        if (size == length) {
-            return 0;
-        }
-        int key = nextLine(size);
-        int end = key + number(size + 1);
         int hash = 0;
-        for (int i = key; i < end; i++) {
+        for (int i = firstAt; i < firstAt + firstLength; i++) {
             hash = 31 * hash + bytes[i];
         }
         return hash;
@@ -107,8 +108,7 @@ public final class Request {
 
     /** The slot of the first argument as a key; -1 if there is none. */
     public int firstSlot() {
-        int size = nextLine(nextLine(nextLine(0)));
-        return size == length ? -1 : KeySlot.of(bytes, nextLine(size), number(size + 1));
+        return firstAt < 0 ? -1 : KeySlot.of(bytes, firstAt, firstLength);
     }
 
     /** Takes a key as a range of an array. */
@@ -118,9 +118,8 @@ public final class Request {
 
     /** Passes each key to the sink, or one empty key if the command has none. */
     public void eachKey(KeySpec spec, KeySink sink) {
-        int size = nextLine(nextLine(nextLine(0)));
-        if (spec == KeySpec.FIRST && size != length) {
-            sink.key(bytes, nextLine(size), number(size + 1));
+        if (spec == KeySpec.FIRST && firstAt >= 0) {
+            sink.key(bytes, firstAt, firstLength);
             return;
         }
         List<ByteBuffer> arguments = arguments();
@@ -137,7 +136,7 @@ public final class Request {
     /** The arguments after the command's name, as views of the encoded bytes. */
     public List<ByteBuffer> arguments() {
         List<ByteBuffer> arguments = new ArrayList<>();
-        for (int size = nextLine(nextLine(nextLine(0))); size < length; ) {
+        for (int size = behindName(); size < length; ) {
             int start = nextLine(size);
             int count = number(size + 1);
             arguments.add(ByteBuffer.wrap(bytes, start, count));
@@ -153,6 +152,11 @@ public final class Request {
             texts.add(StandardCharsets.ISO_8859_1.decode(argument).toString());
         }
         return texts;
+    }
+
+    /** Skips the number of words, the length of the name, and the name. */
+    private int behindName() {
+        return nextLine(nextLine(nextLine(0)));
     }
 
     private int nextLine(int from) {

@@ -63,7 +63,9 @@ public final class Floors {
 
     /** Notes that the primary executed a write at this mark; null if the server is no longer the primary. */
     public void wrote(CommandTraits traits, Request request, @Nullable Mark mark, ShardHistory shard) {
-        written = true;
+        if (!written) { // all callers share this field, and each write to it costs a fence
+            written = true;
+        }
         if (joined != null && mark != null) {
             joined.of(shard).raise(joined.bucketOf(traits, request), mark);
         }
