@@ -123,6 +123,7 @@ final class Caller {
                 call(dice < 19 ? Operation.Kind.RPUSH : Operation.Kind.BLPOP, List.of(Servers.LIST), view.async());
             }
         }
+        actAgainIf(!simulation.callersWait);
         ended();
     }
 
@@ -149,6 +150,7 @@ final class Caller {
             Exclusive<String, String> exclusive = view.exclusive(key);
             call(Operation.Kind.EXCLUSIVE_GETSET, List.of(key), exclusive.async())
                     .whenComplete((value, failure) -> exclusive.close());
+            actAgainIf(!simulation.callersWait);
         } catch (NoPrimaryException e) {
             world.later(0, this::act);
         }
@@ -207,13 +209,16 @@ final class Caller {
     }
 
     private void ended() {
-        if (--open > 0) {
-            return;
-        }
-        if (left > 0) {
-            world.later(world.upTo(world.oneIn(3) ? 25 * World.MILLIS : 200 * World.MICROS), this::act);
-        } else {
+        open--;
+        actAgainIf(simulation.callersWait && open == 0);
+        if (open == 0 && left <= 0) {
             simulation.busy--;
+        }
+    }
+
+    private void actAgainIf(boolean due) {
+        if (due && left > 0) {
+            world.later(world.upTo(world.oneIn(3) ? 25 * World.MILLIS : 200 * World.MICROS), this::act);
         }
     }
 

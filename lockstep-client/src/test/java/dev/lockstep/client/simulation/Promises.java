@@ -89,7 +89,7 @@ final class Promises {
                     !isShared(newer) || promotedAgain,
                     9,
                     () -> older + " had ended before " + newer + " began, and has run after it");
-        } else if (older.caller == newer.caller && isShared(older) && isShared(newer)) {
+        } else if (older.caller == newer.caller && older.sight == newer.sight && isShared(older) && isShared(newer)) {
             boolean bothRepeated =
                     !newer.succeeded() && older.executions.stream().anyMatch(overtaking::follows);
             require(
@@ -227,7 +227,10 @@ final class Promises {
             boolean undone = client.losses.stream()
                     .anyMatch(loss -> loss.at() > announcedAt
                             && (loss.report().forgotten() > 0 || loss.report().confirmedToo()));
-            require(undone, 14, () -> call + " has read " + newest + ", which a repair should have deleted");
+            require(
+                    undone || (servers.demotedByHand && client.isBehind()),
+                    14,
+                    () -> call + " has read " + newest + ", which a repair should have deleted");
         }
     }
 

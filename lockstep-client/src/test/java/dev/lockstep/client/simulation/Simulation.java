@@ -17,6 +17,10 @@ final class Simulation {
     final World world;
     final Servers servers;
     final Promises promises;
+
+    /** In every fourth history, the callers go on without waiting for their replies. */
+    final boolean callersWait;
+
     final List<Caller> callers = new ArrayList<>();
 
     private final List<Client> clients = new ArrayList<>();
@@ -33,6 +37,7 @@ final class Simulation {
 
     private Simulation(long seed, List<String> story) {
         world = new World(seed, story);
+        callersWait = seed % 4 != 1;
         boolean cluster = world.oneIn(2);
         int replicas = cluster || !world.oneIn(10) ? 1 + world.below(2) : 0;
         world.say(() -> (cluster ? "A cluster of two shards" : "One shard") + " with " + replicas + " replicas each");
