@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.Causes;
 import io.lettuce.core.RedisChannelHandler;
 import io.lettuce.core.RedisConnectionException;
 import io.lettuce.core.RedisConnectionStateListener;
@@ -24,6 +25,11 @@ final class ProbeConnection<C extends StatefulConnection<String, String>> {
     private static final long FIRST_PAUSE = Duration.ofMillis(10).toNanos();
     private static final long LAST_PAUSE = Duration.ofMillis(250).toNanos();
 
+    /** Lettuce's message if a handshake has failed before Lettuce asks for its result. The true reason is lost then. */
+    static final String REASON_LOST = "RedisHandshakeHandler not registered";
+
+    private static final int MOST_WITHOUT_REASON = 5;
+
     /** Receives the connection's changes of state, on the watcher's thread. */
     interface Events<C> {
         void up(C connection);
@@ -38,6 +44,7 @@ final class ProbeConnection<C extends StatefulConnection<String, String>> {
     private @Nullable C connection;
     private @Nullable Object attempt;
     private boolean closed;
+    private int withoutReason;
     private long pause;
     private long retryAt = Long.MIN_VALUE;
     private boolean retryNow = true;
@@ -108,6 +115,13 @@ final class ProbeConnection<C extends StatefulConnection<String, String>> {
             return;
         }
         attempt = null;
+        if (failure != null
+                && Causes.rootText(failure).contains(REASON_LOST)
+                && ++withoutReason < MOST_WITHOUT_REASON) {
+            retryNow = true; // the next attempt will most likely show the reason
+            return;
+        }
+        withoutReason = 0;
         if (opened == null) {
             events.down(failure == null ? new RedisConnectionException("no connection") : failure);
             return;

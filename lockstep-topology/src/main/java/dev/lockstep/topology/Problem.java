@@ -55,9 +55,8 @@ record Problem(Kind kind, String text, boolean lasting) {
                     "it does not speak the Redis protocol in plain text; if it wants TLS, " + style.otherwise(),
                     true);
         }
-        // Lettuce misses its handshake handler if the server has closed the connection before the handler is looked up.
         if (text.contains("closed prematurely")
-                || text.contains("RedisHandshakeHandler not registered")
+                || text.contains(ProbeConnection.REASON_LOST)
                 || text.contains("Connection reset")) {
             return new Problem(
                     Kind.UNREACHABLE,

@@ -57,10 +57,7 @@ final class Operation {
     }
 
     void answered(Socket.Request request) {
-        if (request.reply instanceof Commands.Error error) {
-            metClusterDown |= error.text().startsWith("CLUSTERDOWN");
-
-        } else if (isOpen()) {
+        if (isOpen() && !(request.reply instanceof Commands.Error)) {
             reply = request;
         }
     }

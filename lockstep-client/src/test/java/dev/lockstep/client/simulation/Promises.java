@@ -14,8 +14,11 @@ import java.util.function.Predicate;
 import java.util.function.Supplier;
 
 /**
- * Judges every execution and every result by docs/guarantees.md, whose numbers its messages use. It sees the servers and the callers,
- * but nothing inside the client. Each excuse here is an exception on that page.
+ * Judges each execution of a write, each result of a read, and each failure by docs/guarantees.md, whose numbers its messages use. It
+ * sees the servers and the callers, but nothing inside the client.
+ *
+ * <p>Its excuses stand for the exceptions on that page, and some are wider: once a slot move is broken, for example, it no longer judges
+ * that slot's reads.
  */
 final class Promises {
 
@@ -56,7 +59,7 @@ final class Promises {
         }
     }
 
-    void executed(Write write, Client client) {
+    void executed(Write write, Client client, long sentAt) {
         Operation call = write.operation;
         if (call == null) {
             Operation deleted = write.replaced.operation;
@@ -73,17 +76,22 @@ final class Promises {
         for (Write before = write.replaced; before != null; before = before.replaced) {
             Operation other = before.operation;
             if (other != null && other.number > call.number && other.caller.client == client) {
-                judgeOrder(write, before);
+                judgeOrder(write, before, sentAt);
             }
         }
         call.executions.add(write);
     }
 
     /** An older call makes its write after a newer call has made the overtaking one. */
-    private void judgeOrder(Write late, Write overtaking) {
+    private void judgeOrder(Write late, Write overtaking, long sentAt) {
+        if (servers.damaged.get(Servers.slotOf(late.key))) {
+            return;
+        }
         Operation older = late.operation;
         Operation newer = overtaking.operation;
-        boolean promotedAgain = late.epoch > overtaking.epoch && late.server.shard == overtaking.server.shard;
+        boolean promotedAgain = sentAt <= older.endedAt
+                && late.epoch > overtaking.epoch
+                && late.server.shard == overtaking.server.shard;
         if (older.endedAt <= newer.calledAt) {
             require(
                     !isShared(newer) || promotedAgain,
@@ -92,10 +100,7 @@ final class Promises {
         } else if (older.caller == newer.caller && older.sight == newer.sight && isShared(older) && isShared(newer)) {
             boolean bothRepeated =
                     !newer.succeeded() && older.executions.stream().anyMatch(overtaking::follows);
-            require(
-                    bothRepeated || older.metClusterDown || servers.damaged.get(Servers.slotOf(late.key)),
-                    11,
-                    () -> older + " has run after the later " + newer);
+            require(bothRepeated || older.metClusterDown, 11, () -> older + " has run after the later " + newer);
         }
     }
 
@@ -123,25 +128,30 @@ final class Promises {
         if (call.reply != null
                 && call.reply.epoch >= 0
                 && isShared(call)
-                && call.caller.reads == Caller.Reads.PRIMARY) {
+                && call.caller.reads == Caller.Reads.PRIMARY
+                && !(servers.promotedAgain && call.caller.client.isBehind())) {
             judgeLosses(call);
         }
     }
 
     private void judgeFailure(Operation call, Throwable failure) {
         boolean timedOut = world.now() - call.calledAt >= call.caller.timeout.toNanos() - MAY_END_EARLY;
+        Client client = call.caller.client;
+        long refusedAt = call.kind == Operation.Kind.MGET ? call.calledAt : world.now(); // at the earliest
+        long open = client.operations.stream()
+                .filter(other -> other.endedAt >= refusedAt - MAY_END_EARLY)
+                .count();
+        boolean mayBeFull = 2 * open
+                > client.limits.heldCalls(); // An MGET may count twice, and an ended call until the next sweep.
         if (failure instanceof NotSentException) {
             require(call.executions.isEmpty(), 10, () -> call + " has run, but its exception says that it has not");
-            Client client = call.caller.client;
-            long open = client.operations.stream()
-                    .filter(other -> other.endedAt >= world.now() - MAY_END_EARLY)
-                    .count();
-            boolean mayBeFull = 2 * open
-                    > client.limits.heldCalls(); // An MGET may count twice, and an ended call until the next sweep.
-            require(timedOut || mayBeFull || !isShared(call), 6, () -> call + " did not wait for a primary");
+            require(
+                    timedOut || mayBeFull || call.kind == Operation.Kind.EXCLUSIVE_GETSET,
+                    6,
+                    () -> call + " did not wait for a primary");
         } else if (call.kind.isRead()) {
-            boolean indirect =
-                    call.kind != Operation.Kind.GET; // fails with the part, or with the read that it had joined
+            // A read of a near cache also fails with an earlier read that it has joined.
+            boolean indirect = call.kind == Operation.Kind.NEAR_GET || (call.kind == Operation.Kind.MGET && mayBeFull);
             require(timedOut || indirect, 6, () -> call + " has failed before its timeout");
         } else if (failure instanceof NotDurableException) {
             require(call.reply != null, 13, () -> call + " has not run, but its exception says that it has");
@@ -151,6 +161,8 @@ final class Promises {
                     refused || failure instanceof OutcomeUnknownException,
                     10,
                     () -> call + " does not say whether it has run");
+            boolean repeatable = !call.onWire || (call.kind == Operation.Kind.SET && call.caller.confirmations == 0);
+            require(timedOut || mayBeFull || !repeatable, 6, () -> call + " was not repeated");
         }
     }
 
@@ -197,7 +209,8 @@ final class Promises {
         if (call.caller.reads == Caller.Reads.BOUNDED) {
             return;
         }
-        boolean mayReportLate = servers.demotedByHand || servers.moved.get(Servers.slotOf(key));
+        boolean mayReportLate =
+                servers.demotedByHand || servers.promotedAgain || servers.moved.get(Servers.slotOf(key));
         for (Sight.Seen seen : call.sight.seen.subList(0, call.seenBefore)) {
             Write required = seen.version();
             if (required.key.equals(key) && !shows.test(required)) {
@@ -228,7 +241,7 @@ final class Promises {
                     .anyMatch(loss -> loss.at() > announcedAt
                             && (loss.report().forgotten() > 0 || loss.report().confirmedToo()));
             require(
-                    undone || (servers.demotedByHand && client.isBehind()),
+                    undone || ((servers.demotedByHand || servers.promotedAgain) && client.isBehind()),
                     14,
                     () -> call + " has read " + newest + ", which a repair should have deleted");
         }
@@ -247,12 +260,28 @@ final class Promises {
                     && write.epoch <= reply.epoch
                     && !write.isIn(reply.newest)) {
                 require(
-                        client.losses.stream().anyMatch(loss -> loss.at() >= write.at && covers(loss.report(), write)),
+                        isReported(write),
                         14,
                         () -> reply.server() + " has answered " + call + " before the loss of " + write
                                 + " was reported");
             }
         }
+    }
+
+    /** At the end, a client that has followed every failover must have reported each of its writes that is gone. */
+    void atRest() {
+        for (Write write : acknowledged) {
+            if (!write.operation.caller.client.isBehind()
+                    && !write.isIn(servers.primaries[write.server.shard].newest)) {
+                require(isReported(write), 14, () -> "the loss of " + write + " was never reported");
+            }
+        }
+    }
+
+    private boolean isReported(Write write) {
+        return write.operation.caller.client.losses.stream()
+                .filter(loss -> loss.at() >= write.at && loss.report().shard().equals("shard-" + write.server.shard))
+                .anyMatch(loss -> covers(loss.report(), write));
     }
 
     private boolean covers(LostWrites report, Write write) {

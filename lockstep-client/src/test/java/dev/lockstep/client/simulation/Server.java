@@ -41,6 +41,7 @@ final class Server {
     /** Null on a primary. */
     Server follows;
 
+    boolean wasPrimary;
     boolean linkUp;
 
     /** The shard of each slot and the primary of each shard, as far as this node knows. */

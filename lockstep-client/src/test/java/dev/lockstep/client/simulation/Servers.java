@@ -38,6 +38,9 @@ final class Servers {
     /** Whether a primary has become a replica without closing its connections, as after an operator's {@code REPLICAOF}. */
     boolean demotedByHand;
 
+    /** Whether a demoted primary has been promoted again. Its old connections may have outlived both. */
+    boolean promotedAgain;
+
     /** The slots that have begun to move. */
     final BitSet moved = new BitSet();
 
@@ -126,6 +129,7 @@ final class Servers {
         everSplit |= primaries[replica.shard].alive;
         primaries[replica.shard] = replica;
         announcedAt[replica.shard] = world.now() + world.upTo(100 * World.MILLIS);
+        promotedAgain |= replica.wasPrimary;
         gossip(replica);
         if (!cluster && !world.oneIn(4)) {
             replica.closeConnections();
@@ -151,8 +155,10 @@ final class Servers {
                 damaged.set(slotOf(write.key));
             }
         }
-        if (moving >= 0) {
-            damaged.set(moving);
+        for (int slot = 0; slot < owners.length; slot++) {
+            if (slot == moving || primary.owners[slot] != owners[slot]) {
+                damaged.set(slot);
+            }
         }
         recover();
     }
@@ -175,6 +181,7 @@ final class Servers {
         if (server != primary && server.follows != primary) {
             world.say(() -> server + " follows " + primary + " now");
             boolean byHand = world.oneIn(4);
+            server.wasPrimary |= server.isPrimary();
             demotedByHand |= byHand && !cluster && server.isPrimary();
             server.follow(primary);
             if (!cluster && !byHand) {

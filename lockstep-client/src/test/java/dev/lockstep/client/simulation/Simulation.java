@@ -78,6 +78,7 @@ final class Simulation {
             world.breaks("The history has only " + calls + " calls and " + faults.struck + " faults");
         }
         readAgain();
+        promises.atRest();
         return world.broken();
     }
 

@@ -21,6 +21,7 @@ final class Socket implements Connection {
         final RedisCommand<?, ?, ?> command;
         final List<String> words;
         final Operation operation;
+        final long sentAt = world.now();
         boolean blocked;
         Object reply;
         Write written;
@@ -45,7 +46,7 @@ final class Socket implements Connection {
         void write(String key, String value) {
             written = server.write(key, value, operation);
             if (client != null) {
-                client.promises.executed(written, client);
+                client.promises.executed(written, client, sentAt);
             }
         }
 
@@ -236,6 +237,9 @@ final class Socket implements Connection {
             if (request.reply == Commands.NOT_YET) {
                 serveSoon(2 * World.MILLIS);
                 return;
+            }
+            if (request.operation != null && server.clusterDown) {
+                request.operation.metClusterDown = true;
             }
             request.newest = server.newest;
             request.epoch = server.isPrimary() ? server.epoch : -1;

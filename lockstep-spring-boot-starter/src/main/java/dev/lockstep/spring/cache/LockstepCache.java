@@ -24,8 +24,8 @@ import org.springframework.data.redis.connection.RedisConnection;
 import reactor.core.publisher.Mono;
 
 /**
- * An ordinary Spring cache, with the same bytes in Redis as Spring's own. It checks its near cache first, loads a value once for all
- * callers, and bypasses Redis while that cannot be reached.
+ * An ordinary Spring cache, with the same bytes in Redis as Spring's own. It checks its near cache first, and bypasses Redis while that
+ * cannot be reached. With {@code sync = true}, it loads a value once for all callers.
  */
 final class LockstepCache extends RedisCache {
 

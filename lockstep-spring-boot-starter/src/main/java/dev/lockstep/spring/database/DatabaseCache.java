@@ -317,7 +317,7 @@ final class DatabaseCache implements Cache {
         }
     }
 
-    /** Removes the entry of Spring's own cache, which processes read that are not never-older yet. */
+    /** Removes the entry from Spring's own cache. Instances that do not use the level never-older yet still read that entry. */
     void evictPlain(@Nullable Object key) {
         CacheOpener.OpenCache parts = opening.get();
         if (!parts.evictsEntries()) {

@@ -2,6 +2,7 @@ package dev.lockstep.client.internal.call;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.lockstep.client.NoPrimaryException;
+import dev.lockstep.client.NotSentException;
 import dev.lockstep.client.OutcomeUnknownException;
 import dev.lockstep.client.RefusedException;
 import dev.lockstep.client.StaleReadException;
@@ -238,6 +239,15 @@ public final class Call {
 
     public boolean fail(Throwable why) {
         return claim() && command.completeExceptionally(why);
+    }
+
+    /** Fails a call that cannot be sent now. An earlier attempt of it may have run all the same. */
+    public void refuse(String why) {
+        fail(
+                maybeApplied
+                        ? unanswered("before its connection was lost, and could not be repeated: " + why)
+                        : new NotSentException(name() + " was not sent: " + why
+                                + ". Nothing was executed: it is safe to call it again"));
     }
 
     /** Ends the call because its time is up. */

@@ -15,8 +15,8 @@ import org.jspecify.annotations.Nullable;
  * What the client must know of a command: whether a replica may answer it, whether it has one key, may be repeated, or blocks.
  *
  * <p>Lettuce's list of read-only commands does not serve here: it is made for static routing, includes commands that change the
- * connection, and differs by version. An unlisted command counts as a write with many keys, goes to the primary, and is never
- * repeated.
+ * connection, and differs by version. An unlisted command counts as a write that may touch any key, goes to the primary, and is
+ * never repeated. {@link KeySpec} says where the keys are.
  *
  * @param access which node may answer the command, and what a repetition would do
  * @param singleKey whether the first argument is the command's only key
@@ -32,7 +32,7 @@ public record CommandTraits(
         PRIMARY_READ,
         /** One step of an iteration whose cursor is valid on one process only. */
         SCAN,
-        /** Neither its effect nor its reply depends on the earlier data. */
+        /** A second execution leaves the same data, and its reply misleads no caller. */
         REPEATABLE_WRITE,
         /** A REPEATABLE_WRITE only with certain arguments: see {@link #isRepeatable}. */
         SET,
@@ -87,6 +87,7 @@ public record CommandTraits(
                         + " HSETEX LPUSH LPUSHX RPUSH RPUSHX LPOP RPOP LREM LSET LTRIM LINSERT SADD SREM SPOP ZADD ZREM ZINCRBY"
                         + " ZPOPMIN ZPOPMAX ZREMRANGEBYRANK ZREMRANGEBYSCORE ZREMRANGEBYLEX XADD XDEL XTRIM XCLAIM"
                         + " XAUTOCLAIM PFADD GEOADD RESTORE");
+        // Known not to block. This is the cautious class for any command that is in no other.
         add(
                 Access.WRITE,
                 false,
@@ -108,6 +109,7 @@ public record CommandTraits(
         refuse(
                 "the next call would reach another server: use Lockstep.switchover(), or a connection to that one server",
                 "REPLICAOF SLAVEOF");
+        // Such as DEL and EVAL.
         KeySpec.listedCommands().forEach(name -> BY_NAME.putIfAbsent(name, WRITE));
         for (CommandType type : CommandType.values()) {
             BY_TYPE.put(type, named(type.toString()));

@@ -82,6 +82,10 @@ final class WriteJournal {
     @GuardedBy("this")
     private long forgotten;
 
+    /** Covers the forgotten writes. It may be later than some batches, since replies on several connections come in any order. */
+    @GuardedBy("this")
+    private @Nullable Mark forgottenUpTo;
+
     @GuardedBy("this")
     private @Nullable Position letGo; // every replica has held everything up to this position
 
@@ -114,6 +118,9 @@ final class WriteJournal {
             }
             bytes -= oldest.room();
             gone += oldest.keys;
+            if (forgottenUpTo == null || oldest.mark.isAfter(forgottenUpTo)) {
+                forgottenUpTo = oldest.mark;
+            }
         }
         forgotten += gone;
         return gone;
@@ -121,36 +128,50 @@ final class WriteJournal {
 
     /** Drops the batches up to {@code offset}, which every replica has reached in the lineage. Returns whether any are left. */
     synchronized boolean confirmed(long offset, Lineage lineage) {
-        for (Batch batch = batches.peekFirst(); batch != null; batch = batches.peekFirst()) {
-            Position position = batch.mark.position();
-            if (position == null || position.offset() > offset || !lineage.survives(position)) {
-                return true;
-            }
-            letGo = position;
-            bytes -= batch.room();
-            batches.pollFirst();
+        if (forgottenUpTo != null && isConfirmed(forgottenUpTo, offset, lineage)) {
+            forgotten = 0;
+            forgottenUpTo = null;
         }
-        forgotten = 0; // the forgotten writes came before those that are confirmed now
-        return false;
+        while (!batches.isEmpty() && isConfirmed(batches.getFirst().mark, offset, lineage)) {
+            bytes -= batches.removeFirst().room();
+        }
+        return !batches.isEmpty();
+    }
+
+    /** Also notes the mark's position as confirmed, if it is. */
+    @GuardedBy("this")
+    private boolean isConfirmed(Mark mark, long offset, Lineage lineage) {
+        Position position = mark.position();
+        if (position == null || position.offset() > offset || !lineage.survives(position)) {
+            return false;
+        }
+        if (letGo == null || position.offset() >= letGo.offset()) {
+            letGo = position;
+        }
+        return true;
     }
 
     /** Removes and returns the writes that the new lineage lacks; null if nothing is lost. */
     synchronized @Nullable LostWrites rebased(String shard, Lineage lineage) {
         List<LostWrites.Write> lost = new ArrayList<>();
-        boolean fromTheBeginning = batches.isEmpty();
+
         for (Iterator<Batch> each = batches.iterator(); each.hasNext(); ) {
             Batch batch = each.next();
             Position position = batch.mark.position();
             HistoryGraph.Fate fate = position == null ? HistoryGraph.Fate.UNKNOWN : lineage.fate(position);
             if (batch.mark.isSettled() && fate != HistoryGraph.Fate.SURVIVED) {
-                fromTheBeginning |= batch == batches.peekFirst();
+
                 batch.addLost(fate == HistoryGraph.Fate.LOST, lost);
                 bytes -= batch.room();
                 each.remove();
             }
         }
-        long unknown = fromTheBeginning ? forgotten : 0; // forgotten writes are older than all batches
-        forgotten -= unknown;
+        Position end = forgottenUpTo == null ? null : forgottenUpTo.position();
+        long unknown = end != null && lineage.survives(end) ? 0 : forgotten;
+        if (unknown > 0) {
+            forgotten = 0;
+            forgottenUpTo = null;
+        }
         boolean confirmedToo = letGo != null && !lineage.survives(letGo);
         letGo = confirmedToo ? null : letGo; // so that the loss is reported only once
         return lost.isEmpty() && unknown == 0 && !confirmedToo

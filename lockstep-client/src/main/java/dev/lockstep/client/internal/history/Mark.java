@@ -37,7 +37,7 @@ public final class Mark {
         return new Mark(epoch, sequence + 1);
     }
 
-    boolean isAfter(Mark other) {
+    public boolean isAfter(Mark other) {
         return epoch != other.epoch ? epoch > other.epoch : sequence > other.sequence;
     }
 

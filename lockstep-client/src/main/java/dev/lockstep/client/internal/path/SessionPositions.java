@@ -82,7 +82,7 @@ public record SessionPositions(ClientCore core, Floors floors) {
         List<String> labels = routes.all().stream().map(routes::label).toList();
         seen.forEach((label, position) -> {
             if (!unmatched.isEmpty() && !labels.contains(label)) {
-                reportIfLost(position, unmatched);
+                watchOrReport(position, unmatched);
             }
         });
     }
@@ -103,11 +103,13 @@ public record SessionPositions(ClientCore core, Floors floors) {
         now.whenSettled(() -> floor.limit(0, position, now.position()));
     }
 
-    private void reportIfLost(Position position, List<ShardRoute> shards) {
+    /** Finds the shard of a position whose label fits none. A later failover of that shard may still lose the position. */
+    private void watchOrReport(Position position, List<ShardRoute> shards) {
         ShardRoute blamed = shards.get(0);
         for (ShardRoute shard : shards) {
             Fate fate = shard.history.fate(position);
             if (fate == Fate.SURVIVED) {
+                raise(floors.of(shard.history), position, shard);
                 return;
             }
             blamed = fate == Fate.LOST ? shard : blamed;

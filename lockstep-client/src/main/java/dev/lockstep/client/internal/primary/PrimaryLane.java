@@ -174,10 +174,10 @@ public final class PrimaryLane {
     private boolean sendOn(NodeLink to, Call call) {
         String begunOn = call.boundTo;
         if (begunOn != null && !begunOn.equals(to.identity.runId())) {
-            refuse(
-                    call,
-                    "its cursor belongs to a former primary and is not valid on the present one, " + to.address
-                            + ". Begin the iteration again");
+            String why = call.name()
+                    + " was not sent: its cursor belongs to a former primary and is not valid on the present one, "
+                    + to.address + ". Begin the iteration again";
+            shard.scheduler.later(0, () -> call.fail(new NotSentException(why)));
             return true;
         }
         return to.send(call);
@@ -188,24 +188,24 @@ public final class PrimaryLane {
         if (now != null && sendOn(now, call)) {
             return; // the lane has opened meanwhile
         }
-        String safe = ". Nothing was executed: it is safe to call it again";
+
         if (dissolved) {
             owner.passOn(call);
         } else if (state == State.CLOSED) {
-            refuse(call, "this Lockstep is closed" + safe);
+            refuse(call, "this Lockstep is closed");
         } else {
             String full = held.add(call);
             if (full == null) {
                 shard.counters.held.increment();
             } else {
-                refuse(call, "there is no primary, and " + full + safe);
+                refuse(call, "there is no primary, and " + full);
             }
         }
     }
 
     /** Fails the call on the timer thread, since the application's callbacks must not run under a lock. */
     private void refuse(Call call, String why) {
-        shard.scheduler.later(0, () -> call.fail(new NotSentException(call.name() + " was not sent: " + why)));
+        shard.scheduler.later(0, () -> call.refuse(why));
     }
 
     /** Why calls are held, for the message of an exception. */

@@ -29,7 +29,7 @@ public final class Replicas {
      *
      * A replica cannot catch up while its replication link is down, or while its history is outside the lineage (a former primary that
      * does not follow the new one yet). The same is assumed if its offset has not moved since a read waited for it in vain. Reads do
-     * not wait for such a replica. The lane only probes it, until it has moved. */
+     * not wait for such a replica. The lane probes it, until it has moved. */
 
     private static final Backoff PAUSE = new Backoff(250, 10_000, TimeUnit.MICROSECONDS);
 
@@ -201,14 +201,14 @@ public final class Replicas {
         int start = now.isEmpty() ? 0 : Math.floorMod(turn.getAndIncrement(), now.size());
         boolean keepsAsking = call.policy.waitForReplica() || call.replicasTried == 0;
         ReplicaLane maybe = null;
-        ReplicaLane hardly = null;
+        ReplicaLane lastResort = null;
         for (int i = 0; i < now.size() && lineage != null; i++) {
             ReplicaLane lane = now.get((start + i) % now.size());
             if (lane.isFresh(call.required, lineage) && lane.send(call)) {
                 return;
             }
             if (call.replicasTried == 0 && lane.isUsable()) {
-                hardly = lane;
+                lastResort = lane;
             }
             // A read that waits tries each replica in turn. A read with one try avoids one that was behind last time.
             if (lane.mayCatchUp(lineage)
@@ -217,7 +217,7 @@ public final class Replicas {
             }
         }
         if (maybe == null) {
-            maybe = hardly; // it may have recovered since its last report, so try it once
+            maybe = lastResort; // it may have recovered since its last report, so try it once
         }
         if (maybe == null) {
             fallBack(call);

@@ -1,7 +1,6 @@
 package dev.lockstep.client.internal.route;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
-import dev.lockstep.client.NotSentException;
 import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.call.CallDestination;
 import dev.lockstep.client.internal.call.HeldCalls;
@@ -71,8 +70,7 @@ final class Crossing implements CallDestination {
         if (open != null) {
             open.submit(call);
         } else if (refusal != null) {
-            call.fail(new NotSentException(
-                    call.name() + " was not sent: " + refusal + ". Nothing was executed: it is safe to call it again"));
+            call.refuse(refusal);
         } else {
             routes.environment.events().counters().held.increment();
         }

@@ -2,7 +2,6 @@ package dev.lockstep.client.internal.route;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.lockstep.client.NoPrimaryException;
-import dev.lockstep.client.NotSentException;
 import dev.lockstep.client.OnUncovered;
 import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.call.CallDestination;
@@ -282,7 +281,7 @@ public final class Routes {
             case TRYAGAIN -> cross(call, from, from, pause, redirect.text());
             case CLUSTERDOWN -> {
                 if (limits.uncovered() == OnUncovered.FAIL && redirect.isOfUncoveredSlot()) {
-                    call.fail(new NotSentException(call.name() + " was not executed: " + redirect.text()));
+                    call.refuse(redirect.text());
                 } else {
                     cross(call, from, from, pause, redirect.text());
                 }
