@@ -151,6 +151,10 @@ public final class Call {
         if (!blocksLoopOf(answering)) {
             return false;
         }
+        if (maybeApplied) {
+            refuse("it blocks the thread that would bring its answer");
+            return true;
+        }
         fail(new RefusedException(
                 name() + " was not sent: it blocks the thread that would bring its answer, and with it"
                         + " all callers of this connection. It was called in a callback of an asynchronous"
@@ -271,9 +275,8 @@ public final class Call {
             RedisException why = why(now, when, trouble);
             if (STATE.compareAndSet(this, now, ENDED)) {
                 ended(true);
-                Runnable own = now == SENT && !command.isDone() ? takeFence() : null;
-                if (own != null) {
-                    own.run();
+                if (now == SENT && !command.isDone()) {
+                    runFence();
                 }
                 command.completeExceptionally(why);
                 return;
@@ -291,6 +294,13 @@ public final class Call {
         Runnable own = fence;
         fence = null;
         return own;
+    }
+
+    public void runFence() {
+        Runnable own = takeFence();
+        if (own != null) {
+            own.run();
+        }
     }
 
     private RedisException why(int now, String when, String trouble) {

@@ -96,7 +96,7 @@ public final class Deadlines {
     }
 
     private void expire(Call call) {
-        if (!call.isDone()) {
+        if (!isDone(call)) {
             call.expire();
             expired = true;
         }

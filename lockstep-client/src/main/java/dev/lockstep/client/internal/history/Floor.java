@@ -180,7 +180,7 @@ public final class Floor implements ReuseTerms.Seen {
         // The lost position also stood for earlier writes that have survived, and a replica may still lack those.
         Position floor = replicaLost ? lineage.start() : shard.further(cell.replica(), lineage.start());
         Cell rest = new Cell(primaryLost ? null : mark, floor);
-        if (cells.compareAndSet(bucket, cell, rest)) {
+        if (lineage.equals(shard.lineage()) && cells.compareAndSet(bucket, cell, rest)) {
             report(primaryLost && mark != null ? mark.position() : cell.replica(), lineage.history());
         }
         return rebase(bucket);

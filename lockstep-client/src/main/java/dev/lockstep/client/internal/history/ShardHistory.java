@@ -11,6 +11,7 @@ import java.util.Set;
 import java.util.WeakHashMap;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -154,6 +155,24 @@ public final class ShardHistory {
         required.accumulateAndGet(mark, ShardHistory::later);
     }
 
+    /** Replaces a mark that no replica can reach: the primary has refused its INFO, or has lost its position without a new link. */
+    public void renewDeadMarks(Supplier<Mark> now) {
+        if (isDead(arrival.get())) {
+            slotArrives(now.get());
+        }
+        if (isDead(required.get())) {
+            requireOfReplicas(now.get());
+        }
+    }
+
+    private boolean isDead(@Nullable Mark mark) {
+        if (mark == null || !mark.isSettled()) {
+            return false;
+        }
+        Position position = mark.position();
+        return position == null || fate(position) != HistoryGraph.Fate.SURVIVED;
+    }
+
     /** The mark that a replica must have reached for any read with a promise; null if there is none. */
     @Nullable
     public Mark arrival() {
@@ -172,11 +191,8 @@ public final class ShardHistory {
      */
     public boolean movedTo(NodeAddress primary, Mark afterwards) {
         followed = primary;
-        boolean lost = false;
-        Mark arrived = arrival.get();
-        if (arrived != null) {
-            Position position = arrived.position();
-            lost = arrived.isSettled() && (position == null || fate(position) != HistoryGraph.Fate.SURVIVED);
+        boolean lost = isDead(arrival.get());
+        if (arrival.get() != null) {
             slotArrives(afterwards);
         }
         if (required.get() != null) {

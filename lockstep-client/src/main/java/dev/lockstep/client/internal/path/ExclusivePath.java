@@ -211,7 +211,7 @@ public final class ExclusivePath implements Dispatcher {
             call.fenceIfUnanswered(() -> shard.primary.fence(identity));
         }
         core.deadlines.add(call);
-        closeWhenUnanswered(command);
+        closeWhenUnanswered(call);
         RedisCommand<?, ?, ?> observed = observed(command, entry);
         onLoop(() -> {
             Transaction executed = entry.executes;
@@ -258,12 +258,13 @@ public final class ExclusivePath implements Dispatcher {
     }
 
     /** Closes the connection if the call ends without a reply. The command may still run, and affect later calls unnoticed. */
-    private void closeWhenUnanswered(RedisCommand<?, ?, ?> command) {
-        if (command instanceof CompletableFuture<?> future) {
+    private void closeWhenUnanswered(Call call) {
+        if (call.command instanceof CompletableFuture<?> future) {
             future.whenComplete((result, failure) -> {
                 if (failure instanceof RedisCommandTimeoutException
                         || failure instanceof OutcomeUnknownException
                         || failure instanceof CancellationException) {
+                    call.runFence();
                     close();
                 }
             });

@@ -331,6 +331,7 @@ public final class PrimaryLane {
             previous = last.reported(info);
         }
         owner.follow(previous, info);
+        shard.history.renewDeadMarks(this::now);
         shard.history.samples().add(askedAt, info.position());
     }
 
