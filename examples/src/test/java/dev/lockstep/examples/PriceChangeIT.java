@@ -88,7 +88,7 @@ class PriceChangeIT {
                 assertThat(reader.shown).containsExactlyInAnyOrder(100, 80);
                 assertThat(reader.older).isEmpty();
 
-                // Who does not tell the cache leaves the old price there, and the reader above would have noticed.
+                // A writer that skips the cache leaves the old price there. The reader above would have noticed.
                 long hits = prices.stats().hits();
                 await().atMost(PATIENCE)
                         .until(() -> prices.get(17) == 80 && prices.stats().hits() > hits);

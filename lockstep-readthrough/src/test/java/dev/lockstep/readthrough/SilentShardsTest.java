@@ -29,7 +29,7 @@ class SilentShardsTest {
 
         now += TimeUnit.MILLISECONDS.toNanos(200);
         assertThat(silence.isAt(ONE, ONE)).as("one tries").isFalse();
-        assertThat(silence.isAt(ONE, ONE)).as("the others wait for him").isTrue();
+        assertThat(silence.isAt(ONE, ONE)).as("the others wait for it").isTrue();
         silence.heard(ONE, new SeenEntry(null, "A"), now);
         assertThat(silence.isAt(ONE, ONE)).isFalse();
     }

@@ -33,7 +33,7 @@ class TargetRestartIT {
         return ShardRecord.parse(1, String.valueOf(target.primary(0).command("HGET", OwnKeys.RECORDS, "1")));
     }
 
-    /** Until it is remembered that everything is there: nobody would apply it again by himself. */
+    /** Waits until the copy has recorded that the target has everything, so that it would apply nothing again. */
     private static void awaitRemembered(LocalDeployment source, LocalDeployment target) {
         source.primary().command("SET", "last", "1");
         String info = String.valueOf(source.primary().command("INFO", "replication"));

@@ -85,7 +85,7 @@ final class Diary {
         return news;
     }
 
-    /** Who waits for an answer, and since when. */
+    /** The requests that wait for an answer, and since when. */
     synchronized Map<Integer, Long> waiting() {
         return new TreeMap<>(waiting);
     }
