@@ -38,6 +38,10 @@ final class Operation {
 
     boolean onWire;
     boolean metClusterDown;
+
+    /** A bit for each server that has answered it with MOVED. */
+    int movedBy;
+
     boolean hit;
 
     /** The last reply to it that has reached the client while the call was open. */

@@ -100,7 +100,8 @@ final class Promises {
         } else if (older.caller == newer.caller && older.sight == newer.sight && isShared(older) && isShared(newer)) {
             boolean bothRepeated =
                     !newer.succeeded() && older.executions.stream().anyMatch(overtaking::follows);
-            require(bothRepeated || older.metClusterDown, 11, () -> older + " has run after the later " + newer);
+            boolean refusedFirst = older.metClusterDown || (older.movedBy & (1 << overtaking.server.number)) != 0;
+            require(bothRepeated || refusedFirst, 11, () -> older + " has run after the later " + newer);
         }
     }
 

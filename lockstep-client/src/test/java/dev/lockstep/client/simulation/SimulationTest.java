@@ -11,6 +11,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -45,9 +46,10 @@ class SimulationTest {
 
     @Test
     void theClientKeepsEveryPromiseInEveryHistory() {
-        long first = Long.getLong("lockstep.seed", 1);
-        LongStream.range(first, first + Long.getLong("lockstep.histories", 10_000))
+        AtomicLong next = new AtomicLong(Long.getLong("lockstep.seed", 1));
+        LongStream.range(0, Long.getLong("lockstep.histories", 10_000))
                 .parallel()
+                .map(any -> next.getAndIncrement()) // in order, so that the first seed runs first
                 .filter(seed -> Simulation.run(seed) != null)
                 .findAny()
                 .ifPresent(SimulationTest::keepsEveryPromise);

@@ -238,8 +238,9 @@ final class Socket implements Connection {
                 serveSoon(2 * World.MILLIS);
                 return;
             }
-            if (request.operation != null && server.clusterDown) {
-                request.operation.metClusterDown = true;
+            if (request.operation != null && request.reply instanceof Commands.Error error) {
+                request.operation.metClusterDown |= server.clusterDown;
+                request.operation.movedBy |= error.text().startsWith("MOVED") ? 1 << server.number : 0;
             }
             request.newest = server.newest;
             request.epoch = server.isPrimary() ? server.epoch : -1;

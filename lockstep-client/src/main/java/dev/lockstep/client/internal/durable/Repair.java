@@ -101,9 +101,10 @@ final class Repair {
         if (redirect == null) {
             return Redirect.isOfNoPrimary(error);
         }
+        NodeAddress named = redirect.node();
         return redirect.kind() == Redirect.Kind.CLUSTERDOWN
                 ? !redirect.isOfUncoveredSlot()
-                : redirect.node() != null && replicas.has(redirect.node());
+                : named != null && (replicas.has(named) || named.equals(primary.target()));
     }
 
     private final class Deletion implements Attempt.Own {
