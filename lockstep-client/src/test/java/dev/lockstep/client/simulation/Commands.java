@@ -1,7 +1,5 @@
 package dev.lockstep.client.simulation;
 
-import dev.lockstep.topology.internal.KeySlot;
-import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.Set;
 
@@ -122,7 +120,7 @@ final class Commands {
         if (server.clusterDown) {
             return new Error("CLUSTERDOWN The cluster is down");
         }
-        int slot = KeySlot.of(keys.get(0).getBytes(StandardCharsets.UTF_8));
+        int slot = Servers.slotOf(keys.get(0));
         boolean ours = server.owners[slot] == server.shard;
         boolean migrating = ours && server.migrating == slot;
         if (migrating || (server.importing == slot && socket.asking)) {

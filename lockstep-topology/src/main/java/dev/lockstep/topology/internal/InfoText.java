@@ -56,10 +56,6 @@ public record InfoText(String command, String text) {
         return value == null || value.isEmpty() ? otherwise : number(command, name, value);
     }
 
-    public static long number(String name, String value) {
-        return number("INFO", name, value);
-    }
-
     /** Parses a value, or a part of one, from the reply to {@code command}. */
     public static long number(String command, String name, String value) {
         try {

@@ -11,9 +11,11 @@ import dev.lockstep.client.internal.link.NodeLink;
 import dev.lockstep.client.internal.link.ShardContext;
 import dev.lockstep.client.internal.primary.PrimaryLane;
 import dev.lockstep.client.internal.replica.Replicas;
+import dev.lockstep.topology.NodeAddress;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** Tracks a shard's acknowledged writes that a failover may take back. Reports the lost ones, and has their keys repaired. */
@@ -29,11 +31,16 @@ public final class Losses {
     private final Repair repair;
     private final AtomicBoolean asking = new AtomicBoolean();
 
-    public Losses(ShardContext shard, PrimaryLane primary, Replicas replicas, long journalBytes) {
+    public Losses(
+            ShardContext shard,
+            PrimaryLane primary,
+            Replicas replicas,
+            Predicate<NodeAddress> inShard,
+            long journalBytes) {
         this.shard = shard;
         this.replicas = replicas;
         this.journal = new WriteJournal(journalBytes);
-        this.repair = new Repair(shard, primary, replicas, this);
+        this.repair = new Repair(shard, primary, inShard, this);
     }
 
     /**

@@ -11,7 +11,6 @@ import dev.lockstep.client.internal.link.Attempt;
 import dev.lockstep.client.internal.link.NodeLink;
 import dev.lockstep.client.internal.link.ShardContext;
 import dev.lockstep.client.internal.primary.PrimaryLane;
-import dev.lockstep.client.internal.replica.Replicas;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.KeySlot;
 import io.lettuce.core.protocol.CommandType;
@@ -23,6 +22,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Predicate;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -37,7 +37,7 @@ final class Repair {
 
     private final ShardContext shard;
     private final PrimaryLane primary;
-    private final Replicas replicas;
+    private final Predicate<NodeAddress> inShard;
     private final Losses losses;
 
     @GuardedBy("this")
@@ -46,10 +46,10 @@ final class Repair {
     @GuardedBy("this")
     private int unanswered;
 
-    Repair(ShardContext shard, PrimaryLane primary, Replicas replicas, Losses losses) {
+    Repair(ShardContext shard, PrimaryLane primary, Predicate<NodeAddress> inShard, Losses losses) {
         this.shard = shard;
         this.primary = primary;
-        this.replicas = replicas;
+        this.inShard = inShard;
         this.losses = losses;
     }
 
@@ -104,7 +104,7 @@ final class Repair {
         NodeAddress named = redirect.node();
         return redirect.kind() == Redirect.Kind.CLUSTERDOWN
                 ? !redirect.isOfUncoveredSlot()
-                : named != null && (replicas.has(named) || named.equals(primary.target()));
+                : named != null && inShard.test(named);
     }
 
     private final class Deletion implements Attempt.Own {

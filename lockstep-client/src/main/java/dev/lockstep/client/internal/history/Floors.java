@@ -75,18 +75,18 @@ public final class Floors {
         return written;
     }
 
-    /** As {@link Floor#unknown}, for a read of this session. */
+    /** As {@link Floor#unknown}, for a read of this session. The joined floors have other buckets, so they need the request. */
     @Nullable
-    public Mark unknown(CommandTraits traits, Request request, ShardHistory shard) {
-        Mark own = of(shard).unknown(bucketOf(traits, request));
-        return own != null || joined == null ? own : joined.unknown(traits, request, shard);
+    public Mark unknown(int bucket, CommandTraits traits, Request request, ShardHistory shard) {
+        Mark own = of(shard).unknown(bucket);
+        return own != null || joined == null ? own : joined.of(shard).unknown(joined.bucketOf(traits, request));
     }
 
     /** As {@link Floor#known}, for a read of this session. */
     @Nullable
-    public Position known(CommandTraits traits, Request request, ShardHistory shard) {
-        Position own = of(shard).known(bucketOf(traits, request));
-        return joined == null ? own : shard.further(own, joined.known(traits, request, shard));
+    public Position known(int bucket, CommandTraits traits, Request request, ShardHistory shard) {
+        Position own = of(shard).known(bucket);
+        return joined == null ? own : shard.further(own, joined.of(shard).known(joined.bucketOf(traits, request)));
     }
 
     void forget(ShardHistory dissolved) {

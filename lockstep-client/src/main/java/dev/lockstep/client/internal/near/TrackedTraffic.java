@@ -14,7 +14,9 @@ import io.lettuce.core.protocol.CommandType;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -235,7 +237,7 @@ final class TrackedTraffic implements NodeLink.Traffic {
     @Override
     public void lost(NodeLink link, List<Attempt> open) {
         lane.lost(link, this);
-        List<Attempt> unsent = new ArrayList<>(open);
+        Set<Attempt> unsent = new LinkedHashSet<>(open);
         batches.forEach(batch -> batch.reads.forEach(read -> unsent.remove(read.attempt)));
         giveBack();
         for (Attempt attempt : unsent) {

@@ -322,7 +322,7 @@ public final class PrimaryLane {
             if (info.role() != Role.PRIMARY) {
                 // It may have answered the last reads as a replica, with writes of the next primary that no mark
                 // covers.
-                shard.history.requireOfReplicas(last.awaitNext(new Mark(openings, Long.MAX_VALUE)));
+                shard.history.requireOfReplicas(last.awaitNext(betweenLinks()));
                 if (on(Event.DEMOTED) == Action.RETIRE) {
                     log.info("{} of shard {} is no longer a primary", from.address, shard.name());
                 }

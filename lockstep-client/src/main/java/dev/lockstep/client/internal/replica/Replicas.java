@@ -132,11 +132,11 @@ public final class Replicas {
 
     private void session(Call call) {
         Floors seen = call.policy.floors();
-        Mark unknown = seen.unknown(call.traits, call.request, shard.history);
+        Mark unknown = seen.unknown(call.bucket, call.traits, call.request, shard.history);
         if (unknown != null) {
             unknownYet(call, unknown);
         } else {
-            require(call, seen.known(call.traits, call.request, shard.history));
+            require(call, seen.known(call.bucket, call.traits, call.request, shard.history));
         }
     }
 

@@ -58,7 +58,7 @@ public final class ShardRoute implements CallDestination, PrimaryLane.Owner, Rep
         this.tracked = new TrackedLane(context, primary, this, routes.trackers);
         this.blocking = new BlockingLane(context, primary, this);
         this.commit = new GroupCommit(history, replicas::copies, context.counters);
-        this.losses = new Losses(context, primary, replicas, limits.journalBytes());
+        this.losses = new Losses(context, primary, replicas, this::has, limits.journalBytes());
     }
 
     public String name() {
