@@ -1,6 +1,7 @@
 package dev.lockstep.examples;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.LocalDeployment;
@@ -27,6 +28,9 @@ class FirstStepsIT {
 
         PrintStream out = new PrintStream(printed, true, StandardCharsets.UTF_8);
         FirstSteps.run(deployment.uri(), out);
+        // The second example is another client, whose session has not seen the write.
+        await().until(() ->
+                deployment.replicas().stream().allMatch(replica -> "bar".equals(replica.command("GET", "foo"))));
         FirstSteps.views(deployment.uri(), out);
 
         assertThat(printed.toString(StandardCharsets.UTF_8).lines()).containsExactly("bar", "3 apples", "bar", "bar");

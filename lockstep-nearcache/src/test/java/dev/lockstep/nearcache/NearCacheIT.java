@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.client.Consistency;
+import dev.lockstep.client.Durability;
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.client.Session;
 import dev.lockstep.client.SessionToken;
@@ -15,6 +16,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalServer;
 import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.SetArgs;
+import io.lettuce.core.api.sync.RedisCommands;
 import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.output.ValueOutput;
 import io.lettuce.core.protocol.Command;
@@ -27,6 +29,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
@@ -50,6 +53,9 @@ class NearCacheIT {
     private Lockstep cache;
     private Lockstep elsewhere;
 
+    /** Its writes return when the replicas have them, since a replica answers a read whose value cannot be kept. */
+    private RedisCommands<String, String> otherClient;
+
     NearCacheIT(Mode mode) {
         this.mode = mode;
     }
@@ -68,7 +74,8 @@ class NearCacheIT {
     void connect() {
         cache = Lockstep.connect(redis.uri());
         elsewhere = Lockstep.connect(redis.uri());
-        elsewhere.primary().sync().flushall();
+        otherClient = elsewhere.primary().writing(Durability.allReplicas()).sync();
+        otherClient.flushall();
         cache.primary().sync().dbsize(); // every connection but that of the near cache is there
     }
 
@@ -107,17 +114,17 @@ class NearCacheIT {
     @Test
     void aValueIsReturnedAgainUntilSomebodyWritesTheKey() {
         try (NearCache<String, String> near = near()) {
-            elsewhere.primary().sync().set("price", "1");
+            otherClient.set("price", "1");
             awaitHit(near, "price");
             assertThat(near.get("price")).isEqualTo("1");
 
-            elsewhere.primary().sync().set("price", "2");
+            otherClient.set("price", "2");
             awaitValue(near, "price", "2");
             assertThat(near.stats().changes()).isPositive();
             awaitHit(near, "price");
             assertThat(near.get("price")).isEqualTo("2");
 
-            elsewhere.primary().sync().del("price");
+            otherClient.del("price");
             awaitValue(near, "price", null);
         }
     }
@@ -125,7 +132,7 @@ class NearCacheIT {
     @Test
     void whatIsKeptSaysInWhichHistoryItHolds() {
         try (NearCache<String, String> near = near()) {
-            elsewhere.primary().sync().set("told", "1");
+            otherClient.set("told", "1");
             assertThat(near.kept("told")).isNull();
             Testimony<String> told = Witness.over(elsewhere.primary())
                     .proven(new Command<>(
@@ -195,7 +202,7 @@ class NearCacheIT {
         LocalServer primary = mode.primaryOf(redis, "theirs");
         List<LinkConnection> others = redis.clientLink(primary).connections();
         try (NearCache<String, String> near = near(NearCacheSpec.entries(10).lease(Duration.ofMinutes(1)))) {
-            elsewhere.primary().sync().set("theirs", "old");
+            otherClient.set("theirs", "old");
             awaitHit(near, "theirs");
             List<LinkConnection> news =
                     new ArrayList<>(redis.clientLink(primary).connections());
@@ -227,14 +234,14 @@ class NearCacheIT {
         List<LinkConnection> others = redis.clientLink(primary).connections();
         Duration lease = Duration.ofMillis(300);
         try (NearCache<String, String> near = near(NearCacheSpec.entries(10).lease(lease))) {
-            elsewhere.primary().sync().set("price", "1");
+            otherClient.set("price", "1");
             awaitHit(near, "price");
             List<LinkConnection> news =
                     new ArrayList<>(redis.clientLink(primary).connections());
             news.removeAll(others);
             news.forEach(LinkConnection::hold);
             try {
-                elsewhere.primary().sync().set("price", "2");
+                otherClient.set("price", "2");
                 long writtenAt = System.nanoTime();
                 String seen;
                 boolean later;
@@ -257,14 +264,14 @@ class NearCacheIT {
         LocalServer primary = mode.primaryOf(redis, "price");
         List<LinkConnection> others = redis.clientLink(primary).connections();
         try (NearCache<String, String> near = near(NearCacheSpec.entries(10).lease(Duration.ofMinutes(1)))) {
-            elsewhere.primary().sync().set("price", "1");
+            otherClient.set("price", "1");
             awaitHit(near, "price");
             List<LinkConnection> news =
                     new ArrayList<>(redis.clientLink(primary).connections());
             news.removeAll(others);
             long losses = near.stats().losses();
             news.forEach(LinkConnection::holdReplies);
-            elsewhere.primary().sync().set("price", "2");
+            otherClient.set("price", "2");
             news.forEach(LinkConnection::reset);
 
             awaitValue(near, "price", "2");
@@ -278,12 +285,12 @@ class NearCacheIT {
     void anEmptiedServerEmptiesTheCacheToo() {
         try (NearCache<String, String> near = near()) {
             List<String> keys = IntStream.range(0, 50).mapToObj(i -> "key-" + i).toList();
-            keys.forEach(key -> elsewhere.primary().sync().set(key, "full"));
+            keys.forEach(key -> otherClient.set(key, "full"));
             keys.forEach(key -> awaitHit(near, key));
 
-            elsewhere.primary().sync().flushall();
+            otherClient.flushall();
             keys.forEach(key -> awaitValue(near, key, null));
-            elsewhere.primary().sync().set("key-1", "again");
+            otherClient.set("key-1", "again");
             awaitValue(near, "key-1", "again");
             awaitHit(near, "key-1");
         }
@@ -292,10 +299,10 @@ class NearCacheIT {
     @Test
     void aValueDoesNotOutliveItsKey() {
         try (NearCache<String, String> near = near()) {
-            elsewhere.primary().sync().set("{short}", "warms the same shard up");
+            otherClient.set("{short}", "warms the same shard up");
             awaitHit(near, "{short}");
             long life = 400;
-            elsewhere.primary().sync().set("short", "lived", SetArgs.Builder.px(life));
+            otherClient.set("short", "lived", SetArgs.Builder.px(life));
             long writtenAt = System.nanoTime();
             String seen;
             boolean over;
@@ -309,14 +316,14 @@ class NearCacheIT {
     }
 
     private String warm() {
-        elsewhere.primary().sync().set("warm", "up");
+        otherClient.set("warm", "up");
         return "warm";
     }
 
     @Test
     void aValueDoesNotOutliveItsAge() {
         try (NearCache<String, String> near = near(NearCacheSpec.entries(10).maxAge(Duration.ofMillis(50)))) {
-            elsewhere.primary().sync().set("price", "1");
+            otherClient.set("price", "1");
             awaitHit(near, "price");
             long misses = near.stats().misses();
             await().atMost(Duration.ofSeconds(10)).until(() -> {
@@ -335,7 +342,7 @@ class NearCacheIT {
             assertThat(near.get("nothing")).isNull();
             assertThat(near.stats().misses()).isEqualTo(mode == Mode.CLUSTER ? misses + 1 : misses);
 
-            elsewhere.primary().sync().set("nothing", "something");
+            otherClient.set("nothing", "something");
             awaitValue(near, "nothing", "something");
         }
     }
@@ -343,7 +350,7 @@ class NearCacheIT {
     @Test
     void severalKeysAreReadTogether() {
         try (NearCache<String, String> near = near()) {
-            elsewhere.primary().sync().mset(Map.of("a", "1", "b", "2", "c", "3"));
+            otherClient.mset(Map.of("a", "1", "b", "2", "c", "3"));
             awaitHit(near, "b");
 
             assertThat(near.getAll(List.of("a", "b", "no such key", "c", "a")))
@@ -354,7 +361,7 @@ class NearCacheIT {
     @Test
     void whoMissesAKeyTogetherAsksOnce() {
         try (NearCache<String, String> near = near()) {
-            elsewhere.primary().sync().set("hot", "1");
+            otherClient.set("hot", "1");
             awaitHit(near, "hot");
             near.invalidate("hot");
             redis.primaries().forEach(server -> server.command("CONFIG", "RESETSTAT"));
@@ -377,7 +384,7 @@ class NearCacheIT {
             cache.primary().sync().hset("user", Map.of("name", "Ann", "age", "7"));
             assertThat(near.get("user")).containsExactlyInAnyOrderEntriesOf(Map.of("name", "Ann", "age", "7"));
             awaitHit(near, "user");
-            elsewhere.primary().sync().hincrby("user", "age", 1);
+            otherClient.hincrby("user", "age", 1);
             await().atMost(Duration.ofSeconds(20))
                     .untilAsserted(() -> assertThat(near.get("user")).containsEntry("age", "8"));
         }
@@ -401,10 +408,10 @@ class NearCacheIT {
         Duration bound = Duration.ofMillis(100);
         var view = cache.session().reading(Consistency.boundedStaleness(bound));
         try (NearCache<String, String> near = NearCache.over(view, NearCacheSpec.entries(10))) {
-            elsewhere.primary().sync().set("price", "0");
+            otherClient.set("price", "0");
             awaitHit(near, "price");
             for (int i = 1; i <= 20; i++) {
-                elsewhere.primary().sync().set("price", "" + i);
+                otherClient.set("price", "" + i);
                 Thread.sleep(bound.toMillis() + 1); // the bound itself: what was written before it must be seen
                 assertThat(near.get("price")).isEqualTo("" + i);
             }
@@ -415,14 +422,14 @@ class NearCacheIT {
     void bytesAreCopied() {
         byte[] key = "key".getBytes(StandardCharsets.UTF_8);
         try (NearCache<byte[], byte[]> near = NearCache.over(cache.session().bytes(), NearCacheSpec.entries(10))) {
-            elsewhere.primary().sync().set("key", "value");
+            otherClient.set("key", "value");
             awaitHit(near, key);
             near.get(key)[0] = '!';
             assertThat(near.get("key".getBytes(StandardCharsets.UTF_8)))
                     .isEqualTo("value".getBytes(StandardCharsets.UTF_8));
             key[0] = '!'; // the array belongs to the caller
             assertThat(near.get("key".getBytes(StandardCharsets.UTF_8))).isNotNull();
-            elsewhere.primary().sync().set("key", "other");
+            otherClient.set("key", "other");
             await().atMost(Duration.ofSeconds(10))
                     .untilAsserted(() -> assertThat(near.get("key".getBytes(StandardCharsets.UTF_8)))
                             .isEqualTo("other".getBytes(StandardCharsets.UTF_8)));
@@ -434,7 +441,7 @@ class NearCacheIT {
         String key = "half a pair \ud83d"; // becomes a question mark
         try (NearCache<String, String> near = near()) {
             awaitHit(near, warm());
-            elsewhere.primary().sync().set(key, "1");
+            otherClient.set(key, "1");
             long hits = near.stats().hits();
             assertThat(near.get(key)).isEqualTo("1");
             assertThat(near.get(key)).isEqualTo("1");
@@ -448,7 +455,7 @@ class NearCacheIT {
             awaitHit(near, warm());
             List<String> keys =
                     IntStream.range(0, 500).mapToObj(i -> "key-" + i).toList();
-            keys.forEach(key -> elsewhere.primary().async().set(key, key));
+            otherClient.mset(keys.stream().collect(Collectors.toMap(key -> key, key -> key)));
             near.getAll(keys);
             long hits = near.stats().hits();
             assertThat(near.getAll(keys)).hasSize(500);
@@ -460,7 +467,7 @@ class NearCacheIT {
     void anErrorOfTheServerIsThatOfAGet() {
         try (NearCache<String, String> near = near()) {
             awaitHit(near, warm());
-            elsewhere.primary().sync().rpush("list", "element");
+            otherClient.rpush("list", "element");
             assertThatThrownBy(() -> near.get("list"))
                     .isInstanceOf(RedisCommandExecutionException.class)
                     .hasMessageContaining("WRONGTYPE");
@@ -505,7 +512,7 @@ class NearCacheIT {
             byte[] key = warm().getBytes(StandardCharsets.UTF_8);
             awaitHit(text, "warm");
             awaitHit(bytes, key);
-            elsewhere.primary().sync().set("warm", "again");
+            otherClient.set("warm", "again");
             awaitValue(text, "warm", "again");
             await().atMost(Duration.ofSeconds(10))
                     .untilAsserted(

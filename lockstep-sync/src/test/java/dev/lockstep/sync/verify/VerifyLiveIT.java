@@ -109,8 +109,9 @@ class VerifyLiveIT {
         try (LocalDeployment servers = LocalRedis.standalone().replicas(1).start()) {
             try (Load load = new Load(servers)) {
                 await().atMost(Duration.ofSeconds(60)).until(() -> load.writes.get() > 5_000);
-                servers.primary().command("MSET", "lost", "1", "changed", "1", "kept", "1");
                 servers.primary().command("SADD", "set", "a", "b");
+                servers.primary().command("MSET", "lost", "1", "changed", "1", "kept", "1");
+
                 var replica = servers.replicas().get(0);
                 await().until(() -> "1".equals(replica.command("GET", "kept")));
                 replica.command("CONFIG", "SET", "replica-read-only", "no");
