@@ -160,6 +160,13 @@ final class Servers {
                 damaged.set(slot);
             }
         }
+        // A slot may have moved without the keys that this server has, because the primary before it had lost them.
+        for (String key : KEYS) {
+            if (cluster && owners[slotOf(key)] != primary.shard && primary.value(key) != null) {
+                damaged.set(slotOf(key));
+            }
+        }
+
         recover();
     }
 
