@@ -6,6 +6,7 @@ import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.SlotTable;
+import dev.lockstep.topology.internal.Keyspace;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -123,10 +124,7 @@ record Server(
         if (!info.is("loading", "0")) {
             return -1;
         }
-        return info.values().entrySet().stream()
-                .filter(line -> line.getKey().matches("db\\d+"))
-                .mapToLong(line -> Long.parseLong(line.getValue().replaceFirst("keys=(\\d+).*", "$1")))
-                .sum();
+        return Keyspace.of(info.values()).stream().mapToLong(Keyspace::keys).sum();
     }
 
     /** A line for a shell that has this server carry out a command. */

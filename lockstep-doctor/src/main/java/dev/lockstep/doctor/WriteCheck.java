@@ -2,6 +2,7 @@ package dev.lockstep.doctor;
 
 import static dev.lockstep.doctor.TargetSettings.NEEDED_REPLICAS;
 
+import dev.lockstep.topology.internal.Keyspace;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.stream.Stream;
@@ -132,11 +133,8 @@ record WriteCheck(Server server, TargetSettings targets) {
         return most() > 0 && (policy.equals("noeviction") || (policy.startsWith("volatile-") && !hasKeysThatExpire()));
     }
 
-    /** The lines of databases are such as {@code db0:keys=2,expires=1,avg_ttl=0}. */
     private boolean hasKeysThatExpire() {
-        return server.info().values().entrySet().stream()
-                .anyMatch(line ->
-                        line.getKey().matches("db\\d+") && !line.getValue().matches("(.*,)?expires=0(,.*)?"));
+        return Keyspace.of(server.info().values()).stream().anyMatch(database -> database.expires() > 0);
     }
 
     String moreMemory() {

@@ -138,8 +138,8 @@ final class Copier implements AutoCloseable {
         process = null;
         state = CopierState.NONE;
         int code = one.onExit().join().exitValue();
-        // SyncException has no reason but its message. The option that the message recommends identifies the refusal.
-        if (loss != Loss.UNEXPECTED && last.contains("--accept-loss")) {
+
+        if (loss != Loss.UNEXPECTED && code == CopierMain.REFUSES_LOSS) {
             refusals++;
         } else {
             endings.accept(new Ending(code != CopierMain.CANNOT_BEGIN, last + " (exit code " + code + ")"));

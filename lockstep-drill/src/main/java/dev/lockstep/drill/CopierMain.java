@@ -22,6 +22,8 @@ final class CopierMain {
 
     static final int ENDED = 1;
     static final int CANNOT_BEGIN = 4;
+    static final int REFUSES_LOSS = 5;
+
     private static final Duration TELLS_EVERY = Duration.ofMillis(10);
 
     private CopierMain() {}
@@ -51,6 +53,9 @@ final class CopierMain {
         } catch (TopologyException | SyncException e) {
             System.out.println(String.valueOf(e.getMessage()).replaceAll("\\s+", " "));
             System.out.flush();
+            if (e instanceof SyncException refusal && refusal.sourceLostData()) {
+                Runtime.getRuntime().halt(REFUSES_LOSS);
+            }
             Runtime.getRuntime().halt(begun ? ENDED : CANNOT_BEGIN);
         }
     }

@@ -1,7 +1,6 @@
 package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.custody.ShardNumbers;
-import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
@@ -10,6 +9,7 @@ import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.sync.internal.trouble.SlotsMovedException;
 import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.internal.SlotSets;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;

@@ -1,17 +1,31 @@
 package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.SourceLostDataException;
 import org.jspecify.annotations.Nullable;
 
 /** A copy or a comparison cannot continue. The message says what was seen, what was expected and what to do next. */
 public final class SyncException extends RuntimeException {
 
+    private final boolean sourceLostData;
+
     public SyncException(String message) {
         super(message);
+        this.sourceLostData = false;
     }
 
     public SyncException(String message, @Nullable Throwable cause) {
+        this(message, cause, cause instanceof SyncException earlier && earlier.sourceLostData);
+    }
+
+    private SyncException(String message, @Nullable Throwable cause, boolean sourceLostData) {
         super(message, cause);
+        this.sourceLostData = sourceLostData;
+    }
+
+    /** Whether the copy refuses to go on because its source has lost its data. {@link SyncSettings#acceptLoss} lets it go on. */
+    public boolean sourceLostData() {
+        return sourceLostData;
     }
 
     /** The failure as users see it; null if there is none. */
@@ -20,7 +34,10 @@ public final class SyncException extends RuntimeException {
     }
 
     static SyncException of(OperatorNeededException obstacle) {
-        SyncException seen = new SyncException(String.valueOf(obstacle.getMessage()), obstacle.getCause());
+        SyncException seen = new SyncException(
+                String.valueOf(obstacle.getMessage()),
+                obstacle.getCause(),
+                obstacle instanceof SourceLostDataException);
         seen.setStackTrace(obstacle.getStackTrace());
         return seen;
     }

@@ -4,7 +4,6 @@ import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.CopyNotes;
 import dev.lockstep.sync.internal.outlet.CopyNotes.Note;
@@ -17,6 +16,8 @@ import dev.lockstep.sync.internal.outlet.TargetStore;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.trouble.SourceLostDataException;
+import dev.lockstep.topology.internal.SlotSets;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -75,7 +76,7 @@ final class TargetPreparation {
             }
             CopyNotes notes = new CopyNotes(store);
             if (isAnother && !settings.acceptsLoss() && notes.read(Note.LOST) != null) {
-                throw new SyncException(
+                throw new SourceLostDataException(
                         "The copy in the target was stopped because its source had lost its data, and this"
                                 + " source is another one. Nothing was removed: the target may hold the last copy. To make it equal"
                                 + " to this source all the same, start with --accept-loss");

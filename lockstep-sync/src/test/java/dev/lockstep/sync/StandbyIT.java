@@ -28,9 +28,13 @@ class StandbyIT {
     private static void awaitRefusal(Sync sync, String... words) {
         await().atMost(BOUND)
                 .untilAsserted(() -> assertThatThrownBy(() -> sync.awaitInStep(Duration.ZERO))
-                        .isInstanceOf(SyncException.class)
-                        .hasMessageContainingAll(words)
-                        .hasMessageContaining("--accept-loss"));
+                        .satisfies(StandbyIT::namesTheLoss)
+                        .hasMessageContainingAll(words));
+    }
+
+    private static void namesTheLoss(Throwable refusal) {
+        assertThat(refusal).isInstanceOf(SyncException.class).hasMessageContaining("--accept-loss");
+        assertThat(((SyncException) refusal).sourceLostData()).isTrue();
     }
 
     private static void isRefused(SyncSettings settings, String... words) {
@@ -151,7 +155,7 @@ class StandbyIT {
                 awaitRefusal(sync, ":" + lost.port() + " has lost its data");
             }
             Copies.fill(rebuilt, "new:", 1, 1);
-            assertThatThrownBy(Copies.slow(rebuilt, target, spool)::start).hasMessageContaining("--accept-loss");
+            assertThatThrownBy(Copies.slow(rebuilt, target, spool)::start).satisfies(StandbyIT::namesTheLoss);
             assertThat(Copies.count(target, "order:")).isEqualTo(900);
         }
     }

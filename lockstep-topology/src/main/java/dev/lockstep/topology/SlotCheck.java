@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.SlotSets;
 import java.util.BitSet;
 import org.jspecify.annotations.Nullable;
 
@@ -23,11 +24,11 @@ final class SlotCheck {
      * @throws IllegalArgumentException if an answer cannot be understood
      */
     static @Nullable String objection(ClusterNodes primary, ClusterNodes replica) {
-        BitSet own = slots(primary.myself());
+        BitSet own = SlotSets.of(primary.myself().slots());
         BitSet believed = new BitSet();
         replica.nodes().stream()
                 .filter(node -> node.id().equals(primary.myself().id()))
-                .forEach(node -> believed.or(slots(node)));
+                .forEach(node -> believed.or(SlotSets.of(node.slots())));
         BitSet unheard = (BitSet) own.clone();
         unheard.andNot(believed);
         BitSet gone = (BitSet) believed.clone();
@@ -41,13 +42,5 @@ final class SlotCheck {
     private static String count(BitSet slots) {
         int first = slots.nextSetBit(0);
         return slots.cardinality() == 1 ? "slot " + first : slots.cardinality() + " slots, such as " + first;
-    }
-
-    private static BitSet slots(ClusterNode node) {
-        BitSet slots = new BitSet();
-        for (SlotRange range : node.slots()) {
-            slots.set(range.first(), range.last() + 1);
-        }
-        return slots;
     }
 }

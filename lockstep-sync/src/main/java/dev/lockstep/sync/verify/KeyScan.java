@@ -1,9 +1,9 @@
 package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.SyncException;
-import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.server.RateLimit;
 import dev.lockstep.topology.internal.KeySlot;
+import dev.lockstep.topology.internal.SlotSets;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;

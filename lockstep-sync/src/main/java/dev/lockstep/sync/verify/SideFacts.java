@@ -2,9 +2,9 @@ package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.key.KeyText;
-import dev.lockstep.sync.internal.server.Keyspace;
 import dev.lockstep.topology.internal.InfoText;
 import dev.lockstep.topology.internal.KeySlot;
+import dev.lockstep.topology.internal.Keyspace;
 import io.lettuce.core.RedisException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;

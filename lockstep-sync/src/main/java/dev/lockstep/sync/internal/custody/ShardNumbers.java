@@ -1,12 +1,12 @@
 package dev.lockstep.sync.internal.custody;
 
-import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.KeySlot;
+import dev.lockstep.topology.internal.SlotSets;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Comparator;

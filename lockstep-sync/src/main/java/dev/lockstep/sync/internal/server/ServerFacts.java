@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.server;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.InfoText;
+import dev.lockstep.topology.internal.Keyspace;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;

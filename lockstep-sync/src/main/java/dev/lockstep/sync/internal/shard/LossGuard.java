@@ -10,6 +10,7 @@ import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.spool.SnapshotFile;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.trouble.SourceLostDataException;
 import java.io.IOException;
 import java.util.Locale;
 import java.util.Objects;
@@ -83,7 +84,7 @@ final class LossGuard {
         }
         session.source()
                 .abandon(generation, "the source has lost its data"); // it may have them again at the next start
-        throw new OperatorNeededException(String.format(
+        throw new SourceLostDataException(String.format(
                 Locale.ROOT,
                 "The source %s has lost its data: it came back with a new history. A copy would remove %,d of the %,d keys"
                         + " that the target holds of the shard, so nothing was changed. Move the application to the target. Or,"

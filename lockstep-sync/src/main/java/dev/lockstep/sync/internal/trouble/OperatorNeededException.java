@@ -6,7 +6,7 @@ import org.jspecify.annotations.Nullable;
  * Ends a copy until an operator has removed the cause. The message says what was seen, what was expected and what to do next. Users
  * see it as a {@code SyncException}.
  */
-public final class OperatorNeededException extends RuntimeException {
+public sealed class OperatorNeededException extends RuntimeException permits SourceLostDataException {
 
     public OperatorNeededException(String message) {
         super(message);

@@ -1,7 +1,6 @@
-package dev.lockstep.sync.internal.key;
+package dev.lockstep.topology.internal;
 
 import dev.lockstep.topology.SlotRange;
-import dev.lockstep.topology.internal.KeySlot;
 import java.util.BitSet;
 import java.util.List;
 

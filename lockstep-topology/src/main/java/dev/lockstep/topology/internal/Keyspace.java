@@ -1,0 +1,31 @@
+package dev.lockstep.topology.internal;
+
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** One database's line of {@code INFO keyspace}, such as {@code db0:keys=2,expires=1,avg_ttl=0}. */
+public record Keyspace(int database, long keys, long expires) {
+
+    private static final Pattern LINE = Pattern.compile("db(\\d+):keys=(\\d+)(?:,expires=(\\d+))?");
+
+    public static List<Keyspace> of(InfoText info) {
+        return of(info.fields());
+    }
+
+    public static List<Keyspace> of(Map<String, String> infoFields) {
+        List<Keyspace> databases = new ArrayList<>();
+        infoFields.forEach((name, value) -> {
+            Matcher line = LINE.matcher(name + ":" + value);
+            if (line.lookingAt()) {
+                databases.add(new Keyspace(
+                        Integer.parseInt(line.group(1)),
+                        Long.parseLong(line.group(2)),
+                        line.group(3) == null ? 0 : Long.parseLong(line.group(3))));
+            }
+        });
+        return databases;
+    }
+}
