@@ -30,7 +30,10 @@ import java.util.function.BooleanSupplier;
 import java.util.regex.Pattern;
 import org.junit.jupiter.api.Test;
 
-/** Plays the same script on simulated and on real servers, and expects the same replies. */
+/**
+ * Plays the same script on simulated and on real servers, and expects the same replies. The simulated servers imitate Redis 7.0, so the
+ * script leaves out the steps that another release takes differently.
+ */
 class SimulatedServersIT {
 
     private static final String A = Servers.KEYS.get(0);
@@ -49,12 +52,13 @@ class SimulatedServersIT {
             nodes.addAll(redis.replicas());
             redis.sentinels().forEach(LocalServer::kill);
             try (Real real = new Real(redis, nodes)) {
-                assertThat(failOver(simulated)).containsExactlyElementsOf(failOver(real));
+                String release = redis.serverVersion();
+                assertThat(failOver(simulated, release)).containsExactlyElementsOf(failOver(real, release));
             }
         }
     }
 
-    private static List<String> failOver(Stage stage) {
+    private static List<String> failOver(Stage stage, String release) {
         stage.ask(0, "SET " + A + " 1", "GETSET " + A + " 2", "RPUSH list x", "RPUSH list y", "BLPOP list 0.01");
         stage.awaitCopy(1, 0);
         stage.awaitCopy(2, 0);
@@ -76,13 +80,19 @@ class SimulatedServersIT {
         stage.kill(1);
         stage.kill(2);
         stage.restartEmpty(0);
-        stage.ask(0, "GET " + A, "SET " + B + " alone"); // without a backlog, the offset stays 0
-        stage.report(0);
+        stage.ask(0, "GET " + A, "SET " + B + " alone");
+        boolean offsetNeedsBacklog = release.matches("Redis (6|7\\.0).*"); // later releases count without one
+        if (offsetNeedsBacklog) {
+            stage.report(0);
+        }
+
         stage.restartEmpty(1);
         stage.follow(1, 0); // its first replica gives the primary another history
         stage.awaitCopy(1, 0);
         stage.ask(1, "GET " + A, "GET " + B);
-        stage.report(0, 1);
+        if (offsetNeedsBacklog) {
+            stage.report(0, 1);
+        }
         return stage.transcript();
     }
 
@@ -99,12 +109,13 @@ class SimulatedServersIT {
                             redis.replicas(from).get(0),
                             to,
                             redis.replicas(to).get(0)))) {
-                assertThat(move(simulated)).containsExactlyElementsOf(move(real));
+                String release = redis.serverVersion();
+                assertThat(move(simulated, release)).containsExactlyElementsOf(move(real, release));
             }
         }
     }
 
-    private static List<String> move(Stage stage) {
+    private static List<String> move(Stage stage, String release) {
         String[] reads = {"GET " + A, "GET " + B, "MGET " + A + " " + B};
         stage.ask(0, "SET " + A + " 1", "SET " + B + " 2");
         stage.ask(2, "GET " + A, "ASKING", "GET " + A);
@@ -113,10 +124,16 @@ class SimulatedServersIT {
 
         stage.beginMove(0, 2);
         stage.migrate(A, 0, 2);
-        stage.ask(0, reads);
+        stage.ask(0, reads[0], reads[1]);
+        if (!release.startsWith("Redis 6")) {
+            stage.ask(0, reads[2]); // Redis 6 answers ASK, and leaves the TRYAGAIN to the other node
+        }
         stage.ask(0, "SET " + A + " 4", "SET " + B + " 5");
         stage.awaitCopy(1, 0);
-        stage.ask(1, reads); // a replica does not redirect for a key that has left
+        if (!release.startsWith("Valkey")) {
+            stage.ask(1, reads); // a replica does not redirect for a key that has left; Valkey's does
+        }
+
         stage.ask(2, "GET " + A, "ASKING", "GET " + A, "GET " + A, "ASKING", reads[2], "ASKING", "GET " + B);
         stage.migrate(B, 0, 2);
         stage.ask(0, reads);
