@@ -9,7 +9,7 @@ import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.sync.internal.trouble.SlotsMovedException;
 import dev.lockstep.topology.Shard;
-import dev.lockstep.topology.internal.SlotSets;
+import dev.lockstep.topology.SlotRange;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -121,7 +121,7 @@ final class SourceWatch implements AutoCloseable {
                 List<Shard> shards = lanes.shards();
                 for (Shard shard : shards) {
                     SlotView view = nodes.view(shard.name()).slots();
-                    if (!view.isAtRest() || !view.owned().equals(SlotSets.of(shard.slots()))) {
+                    if (!view.isAtRest() || !view.owned().equals(SlotRange.toSet(shard.slots()))) {
                         lanes.hindered("slots of source shard " + shard.name()
                                 + " are moving; a new full copy begins when they have stopped");
                         return false;

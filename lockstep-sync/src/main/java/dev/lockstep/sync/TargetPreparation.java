@@ -17,7 +17,7 @@ import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.sync.internal.trouble.SourceLostDataException;
-import dev.lockstep.topology.internal.SlotSets;
+import dev.lockstep.topology.SlotRange;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -128,7 +128,10 @@ final class TargetPreparation {
     private Counted count(TargetNodes primaries, int mostPages) throws RetryLaterException, InterruptedException {
         Counted counted = new Counted();
         KeyWalk walk = new KeyWalk(
-                primaries, new KeyWalk.Scope(SlotSets.all(), context.selection(), -1), KeyWalk.Wanted.ALL, counted);
+                primaries,
+                new KeyWalk.Scope(SlotRange.toSet(List.of(SlotRange.ALL)), context.selection(), -1),
+                KeyWalk.Wanted.ALL,
+                counted);
         for (int page = 0; page < mostPages && counted.keys < MOST_COUNTED && walk.page(); page++) {
             // counted adds up the pages
         }

@@ -9,7 +9,7 @@ import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.key.SlotTags;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
-import dev.lockstep.topology.internal.SlotSets;
+import dev.lockstep.topology.SlotRange;
 import io.lettuce.core.RedisException;
 import io.lettuce.core.cluster.RedisClusterClient;
 import io.lettuce.core.cluster.api.StatefulRedisClusterConnection;
@@ -100,7 +100,7 @@ class SourceSlotsIT {
             List<?> told = (List<?>) target.primary().command("HVALS", OwnKeys.RECORDS);
             List<BitSet> have = told.stream()
                     .filter(text -> String.valueOf(text).startsWith("generation="))
-                    .map(text -> SlotSets.of(
+                    .map(text -> SlotRange.toSet(
                             ShardRecord.parse(1, String.valueOf(text)).slots()))
                     .filter(slots -> slots.get(slot))
                     .toList();

@@ -1,6 +1,5 @@
 package dev.lockstep.topology;
 
-import dev.lockstep.topology.internal.SlotSets;
 import java.util.BitSet;
 import org.jspecify.annotations.Nullable;
 
@@ -24,11 +23,11 @@ final class SlotCheck {
      * @throws IllegalArgumentException if an answer cannot be understood
      */
     static @Nullable String objection(ClusterNodes primary, ClusterNodes replica) {
-        BitSet own = SlotSets.of(primary.myself().slots());
+        BitSet own = SlotRange.toSet(primary.myself().slots());
         BitSet believed = new BitSet();
         replica.nodes().stream()
                 .filter(node -> node.id().equals(primary.myself().id()))
-                .forEach(node -> believed.or(SlotSets.of(node.slots())));
+                .forEach(node -> believed.or(SlotRange.toSet(node.slots())));
         BitSet unheard = (BitSet) own.clone();
         unheard.andNot(believed);
         BitSet gone = (BitSet) believed.clone();

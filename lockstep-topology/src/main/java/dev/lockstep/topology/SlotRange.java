@@ -33,6 +33,13 @@ public record SlotRange(int first, int last) {
         return ranges;
     }
 
+    /** A new set with the slots of these ranges. */
+    public static BitSet toSet(List<SlotRange> ranges) {
+        BitSet slots = new BitSet();
+        ranges.forEach(range -> slots.set(range.first, range.last + 1));
+        return slots;
+    }
+
     /** How many slots these are. */
     public int size() {
         return last - first + 1;

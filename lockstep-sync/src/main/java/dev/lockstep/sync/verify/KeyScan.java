@@ -2,8 +2,8 @@ package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.server.RateLimit;
+import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.KeySlot;
-import dev.lockstep.topology.internal.SlotSets;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.List;
@@ -48,7 +48,7 @@ final class KeyScan {
         }
         SideFacts facts = new SideFacts(side);
         String[] owners = side.owners();
-        scan(SlotSets.all(), pages);
+        scan(SlotRange.toSet(List.of(SlotRange.ALL)), pages);
         long since = side.clock().getAsLong();
         while (true) {
             String[] now = side.owners();

@@ -16,7 +16,7 @@ import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.KeyDiffersException;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import dev.lockstep.topology.internal.SlotSets;
+import dev.lockstep.topology.SlotRange;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashMap;
@@ -87,7 +87,7 @@ public final class CrossSlots {
 
             @Override
             public void visit(Effect.FlushSlots flush) throws RetryLaterException, InterruptedException {
-                BitSet some = SlotSets.of(flush.slots());
+                BitSet some = SlotRange.toSet(flush.slots());
                 some.and(slots.get());
                 flush(some, -1, parts);
             }

@@ -6,7 +6,6 @@ import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.KeySlot;
-import dev.lockstep.topology.internal.SlotSets;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.Comparator;
@@ -45,7 +44,7 @@ public record ShardNumbers(
             }
             int number = numbered.size() + 1;
             numbered.put(number, shard);
-            slots.put(number, SlotSets.of(shard.slots()));
+            slots.put(number, SlotRange.toSet(shard.slots()));
         }
         return new ShardNumbers(numbered, slots, why);
     }
@@ -110,8 +109,8 @@ public record ShardNumbers(
         List<Likeness> all = new ArrayList<>();
         for (ShardRecord record : records) {
             for (Shard shard : shards) {
-                BitSet common = SlotSets.of(shard.slots());
-                common.and(SlotSets.of(record.slots()));
+                BitSet common = SlotRange.toSet(shard.slots());
+                common.and(SlotRange.toSet(record.slots()));
                 if (!common.isEmpty()) {
                     all.add(new Likeness(record, shard, common.cardinality()));
                 }

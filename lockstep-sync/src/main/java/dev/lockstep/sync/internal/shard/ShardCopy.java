@@ -14,9 +14,10 @@ import dev.lockstep.sync.internal.trouble.DivergenceException;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.sync.internal.trouble.SlotsMovedException;
-import dev.lockstep.topology.internal.SlotSets;
+import dev.lockstep.topology.SlotRange;
 import java.io.IOException;
 import java.util.BitSet;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
@@ -282,6 +283,8 @@ public final class ShardCopy implements Runnable {
 
     /** The slots that are the lane's now; all if the source has none. */
     private BitSet bits() {
-        return sharding == null ? SlotSets.all() : sharding.custody().slots(lane);
+        return sharding == null
+                ? SlotRange.toSet(List.of(SlotRange.ALL))
+                : sharding.custody().slots(lane);
     }
 }
