@@ -32,8 +32,7 @@ class ForgettingIT {
                 assertThat(gate.read(own)).isEqualTo(new GateRow(1, "open 17", true));
             }
 
-            server.crash();
-            server.start();
+            TestDatabase.crashAndRestart(server);
             try (Connection own = DriverManager.getConnection(url)) {
                 GateRow seen = gate.read(own);
                 assertThat(seen.counts()).isFalse();

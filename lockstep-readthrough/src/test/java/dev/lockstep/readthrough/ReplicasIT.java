@@ -144,8 +144,7 @@ class ReplicasIT {
             Pod.awaitHit(prices, 1, 11);
         }
 
-        server.crash();
-        server.start();
+        TestDatabase.crashAndRestart(server);
         database.run("update product set price = 10"); // the crash has taken back the commit
 
         Pod.awaitHit(pod.prices(database, "prices"), 1, 10);

@@ -1,5 +1,7 @@
 package dev.lockstep.readthrough;
 
+import static org.awaitility.Awaitility.await;
+
 import com.zaxxer.hikari.HikariConfig;
 import com.zaxxer.hikari.HikariDataSource;
 import dev.lockstep.localdatabase.LocalDatabase;
@@ -58,6 +60,18 @@ public final class TestDatabase {
         return program().isEmpty()
                 ? LocalDatabase.postgresql()
                 : LocalDatabase.of(Path.of(program()).toAbsolutePath(), options);
+    }
+
+    /** Lets the server's first second pass before the crash, since two starts of MySQL in the same second look like one. */
+    static void crashAndRestart(LocalDatabase server) throws SQLException {
+        if (server.isMysql()) {
+            try (Connection own = DriverManager.getConnection(server.url("mysql"))) {
+                String start = Database.of(own).start();
+                await().until(() -> Sql.is(own, "unix_timestamp() > (" + start + ")"));
+            }
+        }
+        server.crash();
+        server.start();
     }
 
     private static synchronized LocalDatabase server() {
