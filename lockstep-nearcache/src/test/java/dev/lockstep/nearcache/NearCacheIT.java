@@ -241,8 +241,10 @@ class NearCacheIT {
             news.removeAll(others);
             news.forEach(LinkConnection::hold);
             try {
-                otherClient.set("price", "2");
+                                elsewhere.primary().sync().set("price", "2");
                 long writtenAt = System.nanoTime();
+                otherClient.set("{price}", "the replicas have the new price, too");
+
                 String seen;
                 boolean later;
                 do {
@@ -302,7 +304,7 @@ class NearCacheIT {
             otherClient.set("{short}", "warms the same shard up");
             awaitHit(near, "{short}");
             long life = 400;
-            otherClient.set("short", "lived", SetArgs.Builder.px(life));
+            elsewhere.primary().sync().set("short", "lived", SetArgs.Builder.px(life));
             long writtenAt = System.nanoTime();
             String seen;
             boolean over;
@@ -411,7 +413,7 @@ class NearCacheIT {
             otherClient.set("price", "0");
             awaitHit(near, "price");
             for (int i = 1; i <= 20; i++) {
-                otherClient.set("price", "" + i);
+                elsewhere.primary().sync().set("price", "" + i);
                 Thread.sleep(bound.toMillis() + 1); // the bound itself: what was written before it must be seen
                 assertThat(near.get("price")).isEqualTo("" + i);
             }
