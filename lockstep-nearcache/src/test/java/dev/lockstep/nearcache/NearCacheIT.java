@@ -241,10 +241,9 @@ class NearCacheIT {
             news.removeAll(others);
             news.forEach(LinkConnection::hold);
             try {
-                                elsewhere.primary().sync().set("price", "2");
+                elsewhere.primary().sync().set("price", "2");
                 long writtenAt = System.nanoTime();
                 otherClient.set("{price}", "the replicas have the new price, too");
-
                 String seen;
                 boolean later;
                 do {
