@@ -50,10 +50,10 @@ public final class Pipeline {
         last = link.call(commands.get(commands.size() - 1));
     }
 
-    /** Sends the commands if need be, and waits for all replies, which may be refusals. */
+    /** Sends the commands if need be, and waits for all replies, which may be refusals. Only a standstill times out. */
     public List<Reply> await() throws RetryLaterException, InterruptedException {
         send();
-        Reply end = node.awaitOrError(Objects.requireNonNull(last), commands.get(commands.size() - 1));
+        Reply end = node.awaitWhileMoving(Objects.requireNonNull(last));
         replies.add(end);
         return replies;
     }

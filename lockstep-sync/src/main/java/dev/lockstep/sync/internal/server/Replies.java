@@ -100,6 +100,21 @@ public final class Replies {
         }
     }
 
+    /** As {@link #awaitOrError}, but waits for as long as bytes move, since a large value may need longer than any timeout. */
+    Reply awaitWhileMoving(CompletableFuture<Reply> reply) throws RetryLaterException, InterruptedException {
+        for (long left = patience.toNanos(); left > 0; left = patience.toNanos() - link.stillFor()) {
+            try {
+                return reply.get(left, TimeUnit.NANOSECONDS);
+            } catch (TimeoutException e) {
+                // the loop looks whether bytes have moved meanwhile
+            } catch (ExecutionException e) {
+                throw RetryLaterException.unanswered(
+                        String.valueOf(RetryLaterException.of(e).getMessage()));
+            }
+        }
+        throw RetryLaterException.unanswered(link.node() + " has not answered for " + patience.toMillis() + " ms");
+    }
+
     @Override
     public String toString() {
         return link.node().toString();

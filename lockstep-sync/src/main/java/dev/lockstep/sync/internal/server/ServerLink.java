@@ -35,6 +35,9 @@ public final class ServerLink {
     /** How long a string in a reply may be. Replies are small, except DUMP and values that a comparison reads. */
     private static final int MAX_BULK = 1 << 30;
 
+    /** A longer write goes in pieces, because only the end of each shows that it makes progress. */
+    private static final int PIECE = 256 << 10;
+
     /** Receives the events of a connection, on its event loop. */
     public interface Listener {
         /** The outgoing buffer has drained, after {@link #isWritable} was false. */
@@ -60,6 +63,7 @@ public final class ServerLink {
     private @Nullable Consumer<ByteBuf> raw;
     private @Nullable String trouble;
     private volatile boolean lost;
+    private volatile long movedAt = System.nanoTime();
 
     /** Outstanding replies, and their receiver. */
     private static final class Expected {
@@ -102,6 +106,11 @@ public final class ServerLink {
 
     public boolean isLost() {
         return lost;
+    }
+
+    /** The nanoseconds since bytes last arrived, or a piece of a long write left. */
+    long stillFor() {
+        return System.nanoTime() - movedAt;
     }
 
     /** A buffer to write requests into, for {@link #send}. */
@@ -197,6 +206,9 @@ public final class ServerLink {
         if (replies != null) {
             expected.add(replies);
         }
+        while (requests.readableBytes() > PIECE) {
+            channel.write(requests.readRetainedSlice(PIECE)).addListener(left -> movedAt = System.nanoTime());
+        }
         channel.writeAndFlush(requests);
     }
 
@@ -214,6 +226,7 @@ public final class ServerLink {
     }
 
     private void arrived(ByteBuf bytes) {
+        movedAt = System.nanoTime();
         try {
             while (bytes.isReadable() && !lost) {
                 if (raw != null) {

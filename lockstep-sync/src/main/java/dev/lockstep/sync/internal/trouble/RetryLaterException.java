@@ -6,8 +6,24 @@ import java.util.concurrent.ExecutionException;
 /** A failure that may pass, such as a failover: the work in progress ends, and resumes from the target's records. */
 public final class RetryLaterException extends Exception {
 
+    private final boolean unanswered;
+
     public RetryLaterException(String why) {
+        this(why, false);
+    }
+
+    private RetryLaterException(String why, boolean unanswered) {
         super(why);
+        this.unanswered = unanswered;
+    }
+
+    /** Reports a pipeline that ended in silence or with its connection, so that the server gave no reason. */
+    public static RetryLaterException unanswered(String why) {
+        return new RetryLaterException(why, true);
+    }
+
+    public boolean isUnanswered() {
+        return unanswered;
     }
 
     /** Reports the failure of a future. */
