@@ -8,15 +8,12 @@ import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.RestoreCommand;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
-import dev.lockstep.sync.internal.rdb.DumpPayload;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.source.SourceReader;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.KeySlot;
-import java.io.IOException;
-import java.io.UncheckedIOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -46,8 +43,6 @@ public final class KeyRepair {
     private static final Logger LOG = LoggerFactory.getLogger(KeyRepair.class);
     private static final long AGAIN = TimeUnit.MILLISECONDS.toNanos(100);
     private static final int TOGETHER = 500;
-    /** The place of the payload in RESTORE. */
-    private static final int PAYLOAD = 3;
 
     private final KeysInDoubt doubts;
     private final DoubtStore store;
@@ -208,8 +203,7 @@ public final class KeyRepair {
         for (SourceReader.Value value : due) {
             CommandWords command = replacing(value);
             TargetNode primary = primaryOf(value.key());
-            if (command.count() > PAYLOAD
-                    && !large.isOnePayload(primary, command.view(PAYLOAD).remaining())) {
+            if (large.isTooLarge(primary, command)) {
                 tooLarge.add(value);
                 continue;
             }
@@ -227,20 +221,7 @@ public final class KeyRepair {
             each.node().await(each.reply(), each.command());
         }
         for (SourceReader.Value value : tooLarge) {
-            build(value);
-        }
-    }
-
-    private void build(SourceReader.Value value) throws RetryLaterException, InterruptedException {
-        byte[] payload = Objects.requireNonNull(value.payload());
-        try {
-            large.put(
-                    value.key().database(),
-                    value.key().bytes(),
-                    DumpPayload.conversion(payload, context.targetFormat(), context.losses()),
-                    value.expireAt() > 0 ? value.expireAt() : -1);
-        } catch (IOException e) {
-            throw new UncheckedIOException("A payload in memory could not be read", e);
+            large.put(value.key(), Objects.requireNonNull(value.payload()), value.expireAt(), context);
         }
     }
 

@@ -6,10 +6,13 @@ import dev.lockstep.sync.internal.command.CommandStream;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Resp;
 import dev.lockstep.sync.internal.command.Selection;
+import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.SlotRouting;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.rdb.Conversion;
+import dev.lockstep.sync.internal.rdb.DumpPayload;
 import dev.lockstep.sync.internal.rdb.RdbType;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
@@ -18,6 +21,7 @@ import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.KeySlot;
 import io.netty.buffer.ByteBuf;
 import java.io.IOException;
+import java.io.UncheckedIOException;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -40,6 +44,9 @@ public final class LargeValues {
 
     /** No server can be set to take less. */
     private static final long SURELY_TAKEN = 1 << 20;
+
+    /** The place of the payload in RESTORE. */
+    private static final int PAYLOAD = 3;
 
     private final SlotRouting route;
     private final Selection selection;
@@ -68,6 +75,13 @@ public final class LargeValues {
         return length <= SURELY_TAKEN || length <= limit(primary);
     }
 
+    /** Whether this RESTORE has a payload that the node does not take. False for a shorter command, such as a deletion. */
+    public boolean isTooLarge(TargetNode primary, CommandWords restore)
+            throws RetryLaterException, InterruptedException {
+        return restore.count() > PAYLOAD
+                && !isOnePayload(primary, restore.view(PAYLOAD).remaining());
+    }
+
     /** Whether a value is worth a try although it seems too large: no commands can build it, and the node hides its limit. */
     boolean isWorthATry(TargetNode primary, RdbType type) {
         return assumed.contains(primary) && (type == RdbType.STRING || type == RdbType.MODULE_2);
@@ -89,6 +103,20 @@ public final class LargeValues {
             }
         }
         return limit;
+    }
+
+    /** As {@link #put(int, byte[], Conversion, long)}, from what the source's DUMP returned. */
+    public void put(DatabaseKey key, byte[] payload, long expireAt, CopyContext context)
+            throws RetryLaterException, InterruptedException {
+        try {
+            put(
+                    key.database(),
+                    key.bytes(),
+                    DumpPayload.conversion(payload, context.targetFormat(), context.losses()),
+                    expireAt > 0 ? expireAt : -1);
+        } catch (IOException e) {
+            throw new UncheckedIOException("A payload in memory could not be read", e);
+        }
     }
 
     /**
