@@ -1,9 +1,8 @@
 package dev.lockstep.sync.internal.keywise;
 
 import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.key.SipHash;
 import java.nio.ByteBuffer;
-import java.security.MessageDigest;
-import java.security.NoSuchAlgorithmException;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -33,18 +32,15 @@ final class Digests {
     }
 
     private final long mostBytes;
-    private final MessageDigest sha;
+    private final SipHash hash;
     private long[] table = new long[WIDTH * FIRST_ENTRIES];
     private int size;
     private boolean complete = true;
 
-    Digests(long mostBytes) {
+    /** @param hash with a random key, so that nobody can make two values look the same */
+    Digests(long mostBytes, SipHash hash) {
         this.mostBytes = mostBytes;
-        try {
-            this.sha = MessageDigest.getInstance("SHA-256");
-        } catch (NoSuchAlgorithmException e) {
-            throw new IllegalStateException("Every Java has SHA-256", e);
-        }
+        this.hash = hash;
     }
 
     /**
@@ -130,14 +126,13 @@ final class Digests {
 
     /** Never 0, which stands for a free place. */
     private long hash(DatabaseKey key, byte @Nullable [] payload) {
-        sha.update(ByteBuffer.allocate(2 * Integer.BYTES)
-                .putInt(key.database())
-                .putInt(key.name().remaining())
-                .flip());
-        sha.update(key.name().duplicate());
+        hash.reset();
+        hash.add(((long) key.database() << Integer.SIZE) | key.name().remaining());
+        hash.add(key.name());
         if (payload != null) {
-            sha.update(payload);
+            hash.add(ByteBuffer.wrap(payload));
         }
-        return ByteBuffer.wrap(sha.digest()).getLong() | 1;
+        hash.finish();
+        return hash.low() | 1;
     }
 }

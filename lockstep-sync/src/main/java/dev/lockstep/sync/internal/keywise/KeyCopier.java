@@ -43,9 +43,10 @@ final class KeyCopier {
         this.context = setup.context();
         this.setup = setup;
         this.marks = marks;
-        this.digests = new Digests(setup.heapBytes() / 8);
+        this.digests = new Digests(setup.heapBytes() / 8, context.newHash());
         this.quiet = quiet;
         this.pace = pace;
+        this.stuck = stuck;
     }
 
     /**

@@ -5,6 +5,7 @@ import dev.lockstep.sync.internal.command.TargetShape;
 import dev.lockstep.sync.internal.key.HashKey;
 import dev.lockstep.sync.internal.key.KeyHashes;
 import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.SipHash;
 import dev.lockstep.sync.internal.rdb.Loss;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.server.ExpiryTimes;
@@ -133,6 +134,11 @@ public final class CopyContext {
     public KeyHashes noKeys() {
         return new KeyHashes(
                 facts.hashKey(), KeyHashes.most(Runtime.getRuntime().maxMemory()));
+    }
+
+    /** A hash with a random key. */
+    public SipHash newHash() {
+        return facts.hashKey().hash();
     }
 
     public Set<Loss> losses() {

@@ -4,6 +4,7 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.key.SipHash;
 import dev.lockstep.sync.internal.keywise.Digests.Change;
 import java.util.HashMap;
 import java.util.Map;
@@ -20,7 +21,7 @@ class DigestsTest {
 
     @Test
     void agreesWithAMapWhileItGrowsAndShrinks() {
-        Digests digests = new Digests(1 << 20);
+        Digests digests = new Digests(1 << 20, new SipHash(1, 2));
         Map<Integer, String> last = new HashMap<>();
         Random random = new Random(1);
         for (int step = 0; step < 50_000; step++) {
@@ -38,7 +39,7 @@ class DigestsTest {
 
     @Test
     void tellsLengthFromExpiryAndAdmitsWhatFoundNoRoom() {
-        Digests digests = new Digests(0);
+        Digests digests = new Digests(0, new SipHash(1, 2));
         digests.put(key(0), ascii("a"), 1_000, 2);
         assertThat(digests.put(key(0), ascii("a"), 1_002, 2)).isEqualTo(Change.NONE);
         assertThat(digests.put(key(0), ascii("a"), 1_004, 2)).isEqualTo(Change.EXPIRY);
