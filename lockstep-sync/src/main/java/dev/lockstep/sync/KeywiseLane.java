@@ -10,11 +10,15 @@ import dev.lockstep.sync.internal.outlet.Throttle;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.TopologyWatcher;
 import io.netty.channel.EventLoopGroup;
+import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.function.BooleanSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -23,6 +27,16 @@ import org.slf4j.LoggerFactory;
 final class KeywiseLane implements Lane, KeywiseProgress {
 
     private static final Logger LOG = LoggerFactory.getLogger(KeywiseLane.class);
+
+    /** A caller with a shorter bound polls. */
+    private static final Duration POLLING = Duration.ofSeconds(1);
+
+    /** @param until when its caller gives up */
+    private record Question(CompletableFuture<Void> answer, long until) {
+        boolean isGivenUp(long now) {
+            return now - until >= 0;
+        }
+    }
 
     /** What has been read of one shard. Only the copy's thread touches the counts. */
     private static final class Tally {
@@ -45,7 +59,9 @@ final class KeywiseLane implements Lane, KeywiseProgress {
     private final Map<String, Tally> tallies = new ConcurrentHashMap<>();
     private final AtomicLong setbacks = new AtomicLong();
     private volatile @Nullable RuntimeException failure;
-    private @Nullable CompletableFuture<Void> goal;
+
+    /** Those whose answers no caller has seen yet. Guarded by this. */
+    private final List<Question> questions = new ArrayList<>();
 
     // Confined to the copy's thread.
     private ShardRecord.Phase phase = ShardRecord.Phase.DIVERGED;
@@ -79,12 +95,29 @@ final class KeywiseLane implements Lane, KeywiseProgress {
         return copy.settled();
     }
 
-    /** As {@link #settled}, but a caller who waits in short steps keeps its place, since a round may outlast each of them. */
-    synchronized CompletableFuture<Void> goal() {
-        if (goal == null || goal.isDone()) {
-            goal = copy.settled();
+    /**
+     * A test of {@link #settled}, for a caller who gives up after this bound. The next caller takes over the question then, since a
+     * round may outlast each of them. An answer that came in between may be old, so only a caller who polls gets it.
+     */
+    synchronized BooleanSupplier inStep(Duration bound) {
+        long now = context.now();
+        if (bound.compareTo(POLLING) >= 0) {
+            questions.removeIf(each -> each.isGivenUp(now) && each.answer().isDone());
         }
-        return goal;
+        Optional<Question> left =
+                questions.stream().filter(each -> each.isGivenUp(now)).findFirst();
+        left.ifPresent(questions::remove);
+        Question own = new Question(left.map(Question::answer).orElseGet(copy::settled), now + bound.toNanos());
+        questions.add(own);
+        return () -> isAnswered(own);
+    }
+
+    private synchronized boolean isAnswered(Question question) {
+        boolean answered = question.answer().isDone() && !question.answer().isCompletedExceptionally();
+        if (answered) {
+            questions.remove(question);
+        }
+        return answered;
     }
 
     @Override

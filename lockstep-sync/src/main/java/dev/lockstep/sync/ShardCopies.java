@@ -108,11 +108,10 @@ final class ShardCopies implements AutoCloseable {
     }
 
     /** A test of whether the target has once held all that the source was last seen to have written. For one thread. */
-    BooleanSupplier inStep() {
+    BooleanSupplier inStep(Duration bound) {
         KeywiseLane lane = keywise;
         if (lane != null) {
-            CompletableFuture<Void> goal = lane.goal();
-            return () -> goal.isDone() && !goal.isCompletedExceptionally();
+            return lane.inStep(bound);
         }
         Map<String, Long> goals = new HashMap<>();
         return () -> new SyncProgress(Duration.ZERO, progress()).reaches(goals);

@@ -172,15 +172,16 @@ public final class Sync implements AutoCloseable {
 
     /**
      * Waits until the target follows every shard of the source, and has once held everything that the source was last seen to have
-     * written. The source is asked at the start, and then at each heartbeat. A source that is copied key by key
-     * is asked at this call, unless an earlier call is still unfulfilled.
+     * written. The source is asked at the start, and then at each heartbeat. A source that is copied key by key is asked at this call,
+     * unless an earlier call has returned false: this one takes over its question then, so that polling succeeds. If the answer came
+     * between the two calls, only a bound of less than a second accepts it.
      *
      * @return false if the bound passed first
      * @throws SyncException if the copy has ended; the message says why
      */
     public boolean awaitInStep(Duration bound) throws InterruptedException {
+        BooleanSupplier inStep = lanes.inStep(bound);
         long until = System.nanoTime() + bound.toNanos();
-        BooleanSupplier inStep = lanes.inStep();
         while (!inStep.getAsBoolean()) {
             throwFailure();
             if (System.nanoTime() - until > 0) {

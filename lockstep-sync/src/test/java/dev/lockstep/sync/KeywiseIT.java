@@ -141,6 +141,25 @@ class KeywiseIT {
         }
     }
 
+    @Test
+    void pollingWithoutABoundSucceedsAndALongerWaitAsksAnew() throws InterruptedException {
+        try (LocalDeployment source = withoutPsync().start();
+                LocalDeployment target = LocalRedis.standalone().start();
+                Sync sync = between(source, target).start()) {
+            run(source, "SET a 1");
+            Awaitility.await().atMost(BOUND).until(() -> sync.awaitInStep(Duration.ZERO));
+            assertThat(target.primary().command("GET", "a")).isEqualTo("1");
+
+            // The copy answers this question while nobody waits. Only the counters tell of the swap, up to a second
+            // later.
+            sync.awaitInStep(Duration.ZERO);
+            long pings = source.primary().calls("ping");
+            Awaitility.await().atMost(BOUND).until(() -> source.primary().calls("ping") > pings + 8);
+            run(source, "SWAPDB 0 1");
+            assertEqual(sync, source, target, 2);
+        }
+    }
+
     /** Kills the oldest feed of a server; false if it has none. */
     static boolean breakFeed(LocalServer server) {
         Matcher feed = Pattern.compile("(?m)^id=(\\d+) .* name=lockstep-feed ")
