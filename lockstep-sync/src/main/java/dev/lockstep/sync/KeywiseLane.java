@@ -74,6 +74,7 @@ final class KeywiseLane implements Lane, KeywiseProgress {
             EventLoopGroup loops,
             CopyContext context,
             Throttle throttle,
+            Duration checkEvery,
             SyncListener listener) {
         this.way = way;
         this.source = source;
@@ -86,6 +87,7 @@ final class KeywiseLane implements Lane, KeywiseProgress {
                 context,
                 throttle,
                 Runtime.getRuntime().maxMemory(),
+                checkEvery,
                 this));
         this.thread = new Thread(copy, "lockstep-copy-keywise");
         thread.setDaemon(true);

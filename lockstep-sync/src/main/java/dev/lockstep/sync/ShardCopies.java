@@ -87,6 +87,7 @@ final class ShardCopies implements AutoCloseable {
                 loops,
                 context,
                 settings.options(context::now).throttle(),
+                settings.checkEvery(),
                 settings.listener());
         keywise = lane;
         all.add(lane);

@@ -14,6 +14,7 @@ import java.net.UnknownHostException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.security.SecureRandom;
+import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Objects;
@@ -48,6 +49,7 @@ public final class SyncSettings {
         boolean writesStopped;
         Set<Loss> losses = Set.of();
         String psyncCommand = "PSYNC";
+        Duration checkEvery = Duration.ofMinutes(1);
 
         Choices copy() {
             try {
@@ -306,6 +308,15 @@ public final class SyncSettings {
 
     String psyncCommand() {
         return choices.psyncCommand;
+    }
+
+    /** The pause before a slow round checks the feeds of a copy key by key. Only tests shorten it. */
+    SyncSettings checkEvery(Duration pause) {
+        return with(next -> next.checkEvery = pause);
+    }
+
+    Duration checkEvery() {
+        return choices.checkEvery;
     }
 
     Selection selection() {

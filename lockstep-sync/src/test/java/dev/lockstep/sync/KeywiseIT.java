@@ -42,7 +42,7 @@ class KeywiseIT {
         }
     };
 
-    private static LocalRedis withoutPsync() {
+    static LocalRedis withoutPsync() {
         return LocalRedis.standalone().config("rename-command", "PSYNC \"\"");
     }
 
@@ -70,7 +70,7 @@ class KeywiseIT {
         source.dataNodes().forEach(node -> node.command(words.toArray(String[]::new)));
     }
 
-    private static void run(LocalDeployment deployment, String... commands) {
+    static void run(LocalDeployment deployment, String... commands) {
         try (RespSocket node = new RespSocket(deployment.primary().port())) {
             for (String command : commands) {
                 node.ok(command.split(" ", -1));
@@ -85,7 +85,7 @@ class KeywiseIT {
     }
 
     /** No waiting beyond awaitInStep: what it promises must hold at once. */
-    private static void assertEqual(Sync sync, LocalDeployment source, LocalDeployment target, int databases)
+    static void assertEqual(Sync sync, LocalDeployment source, LocalDeployment target, int databases)
             throws InterruptedException {
         Copies.awaitInStep(sync, BOUND);
         assertThat(contents(target, databases)).isEqualTo(contents(source, databases));
@@ -234,6 +234,13 @@ class KeywiseIT {
                 run(target, "FLUSHALL");
                 Awaitility.await().atMost(BOUND).until(() -> target.primary().command("GET", "c") != null);
                 assertEqual(sync, source, target, 1);
+
+                run(source, "CONFIG SET notify-keyspace-events E");
+                for (int i = 0; i < 2; i++) {
+                    run(source, "INCR b");
+                    assertEqual(sync, source, target, 1);
+                }
+                assertThat(warnings).last().asString().contains("Nothing tells");
             }
             run(source, "DEL b", "SET d 1");
             try (Sync sync = settings.start()) {

@@ -31,6 +31,8 @@ record CommandCounts(Map<String, Long> calls) {
     /** What may have changed although the feed was silent. */
     enum Untold {
         EVERYTHING,
+        /** Any key may have vanished. */
+        FLUSH,
         STREAMS,
         HYPERLOGLOGS,
         FUNCTIONS
@@ -58,8 +60,10 @@ record CommandCounts(Map<String, Long> calls) {
             if (count > before.calls.getOrDefault(name, 0L)) {
                 String command = name.split("\\|", 2)[0];
                 boolean flush = command.equals("flushdb") || command.equals("flushall");
-                if (command.equals("swapdb") || (flush && feed != News.Kind.TRACKING)) {
+                if (command.equals("swapdb")) {
                     untold.add(Untold.EVERYTHING);
+                } else if (flush && feed != News.Kind.TRACKING) {
+                    untold.add(Untold.FLUSH);
                 } else if (command.startsWith("x") && !HARMLESS_TO_GROUPS.contains(command)) {
                     untold.add(Untold.STREAMS);
                 } else if (command.equals("pfcount") && feed != News.Kind.TRACKING) {

@@ -1,12 +1,16 @@
 package dev.lockstep.sync.internal.keywise;
 
+import dev.lockstep.sync.internal.command.Selection;
+import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.keywise.CommandCounts.Untold;
+import dev.lockstep.sync.internal.keywise.SourcePrimaries.Primary;
 import dev.lockstep.sync.internal.server.ChangeFeed;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 
 /** Watches the source for one session: turns its feeds and its counters into marks, and the rest into gaps. Confined to one thread. */
@@ -20,7 +24,13 @@ final class Coverage implements AutoCloseable {
         NONE
     }
 
+    /** Among so many keys of a database the copy looks for one that has outlasted a flush. */
+    private static final int WITNESSES = 100;
+
     private final SourcePrimaries source;
+    private final Set<Integer> databases;
+    private final Selection selection;
+    private final Flushes flushes = new Flushes();
     private final Marks marks;
     private final QuietKeys quiet;
     private final RoundPlan plan;
@@ -30,8 +40,18 @@ final class Coverage implements AutoCloseable {
     private List<CommandCounts> counts = List.of();
     private Trust trust;
 
-    Coverage(SourcePrimaries source, News news, KeywiseCopy.Setup setup, Marks marks, QuietKeys quiet, RoundPlan plan) {
+    /** @param databases the source's databases of which the target may have keys; the session adds to them */
+    Coverage(
+            SourcePrimaries source,
+            News news,
+            KeywiseCopy.Setup setup,
+            Marks marks,
+            QuietKeys quiet,
+            RoundPlan plan,
+            Set<Integer> databases) {
         this.source = source;
+        this.databases = databases;
+        this.selection = setup.context().selection().atSource();
         this.marks = marks;
         this.quiet = quiet;
         this.plan = plan;
@@ -44,12 +64,16 @@ final class Coverage implements AutoCloseable {
                             ? ChangeFeed.tracking(setup.source(), setup.loops(), node, listener)
                             : ChangeFeed.events(setup.source(), setup.loops(), node, listener),
                     marks,
-                    setup.context().selection().atSource()));
+                    flushes,
+                    selection));
         }
     }
 
     /** Replaces broken feeds, and owes a round for each gap. */
     void mend() throws RetryLaterException, InterruptedException {
+        if (flushes.next() && !wereSpared()) {
+            plan.flush();
+        }
         boolean gap = false;
         for (NodeFeeds node : feeds) {
             gap |= node.mend();
@@ -59,6 +83,24 @@ final class Coverage implements AutoCloseable {
         }
     }
 
+    /** Whether the latest flushes have certainly emptied only databases that are not copied. A feed that fails here causes a gap. */
+    private boolean wereSpared() throws RetryLaterException, InterruptedException {
+        if (!isBelieved()) {
+            return false;
+        }
+        List<List<DatabaseKey>> pages = new ArrayList<>();
+        for (Primary primary : source.all()) {
+            for (int database : databases) {
+                if (selection.hasDatabase(database)) {
+                    pages.add(
+                            new SourceScan(source, Map.of(primary, List.of(database)), Selection.ALL).page(WITNESSES));
+                }
+            }
+        }
+        awaitFence();
+        return pages.stream().allMatch(page -> page.stream().anyMatch(key -> flushes.isOlder(key.name())));
+    }
+
     /** Call it each second, after {@link #count}. */
     void beat() {
         feeds.forEach(NodeFeeds::beat);
@@ -66,6 +108,11 @@ final class Coverage implements AutoCloseable {
 
     /** Reads the counters, and marks what they show. Returns whether libraries of functions may have changed. */
     boolean count() throws RetryLaterException, InterruptedException {
+        if (kind == News.Kind.EVENTS
+                && certain
+                && !source.askAll(News.SETTING).stream().map(News::flags).allMatch(News::tellAll)) {
+            throw new RetryLaterException("the source's notify-keyspace-events does not hold E and A any more");
+        }
         List<CommandCounts> before = counts;
         counts = source.askAll(CommandCounts.QUESTION).stream()
                 .map(CommandCounts::of)
@@ -76,6 +123,8 @@ final class Coverage implements AutoCloseable {
         }
         if (untold.contains(Untold.EVERYTHING)) {
             plan.gap();
+        } else if (untold.contains(Untold.FLUSH)) {
+            plan.flush();
         }
         for (Untold keys : List.of(Untold.STREAMS, Untold.HYPERLOGLOGS)) {
             if (untold.contains(keys) && !quiet.mark(keys, marks)) {
@@ -87,11 +136,15 @@ final class Coverage implements AutoCloseable {
 
     /** Returns when all that the feeds have to tell of the time before this call is marked, or a gap. */
     void fence() throws RetryLaterException, InterruptedException {
+        awaitFence();
+        mend();
+    }
+
+    private void awaitFence() throws InterruptedException {
         feeds.forEach(NodeFeeds::beginFence);
         for (NodeFeeds node : feeds) {
             node.awaitFence();
         }
-        mend();
     }
 
     /** Whether the feeds tell of each change that feeds can tell of. */

@@ -15,7 +15,7 @@ final class KeyCopier {
     /** The values that are asked for together wait in the source's output buffer. */
     private static final long TOGETHER_BYTES = 4 << 20;
 
-    /** The longest argument that a server takes unless it is configured otherwise. */
+    /** The most that sync rewrites in memory, and that a server takes in one argument by default. */
     private static final long MOST_BYTES = 512L << 20;
 
     /** A value is in the heap several times on its way. */
@@ -35,9 +35,16 @@ final class KeyCopier {
     private final Digests digests;
     private final QuietKeys quiet;
     private final Pace pace;
+    private final StuckKeys stuck;
 
     KeyCopier(
-            ValueReader reader, ValueWriter writer, KeywiseCopy.Setup setup, Marks marks, QuietKeys quiet, Pace pace) {
+            ValueReader reader,
+            ValueWriter writer,
+            KeywiseCopy.Setup setup,
+            Marks marks,
+            QuietKeys quiet,
+            Pace pace,
+            StuckKeys stuck) {
         this.reader = reader;
         this.writer = writer;
         this.context = setup.context();
@@ -59,11 +66,19 @@ final class KeyCopier {
         pace.keys(keys.size());
         long[] sizes = reader.sizes(keys);
         for (int from = 0, to = 0; from < sizes.length; from = to) {
+            int largest = from;
             for (long sum = 0; to < sizes.length && (to == from || sum + sizes[to] <= TOGETHER_BYTES); to++) {
                 checkFits(keys.get(to), sizes[to]);
                 sum += sizes[to];
+                largest = sizes[to] > sizes[largest] ? to : largest;
             }
-            put(reader.read(keys.subList(from, to), outcome.unread()), marked, outcome);
+            List<DatabaseKey> together = keys.subList(from, to);
+            try {
+                put(reader.read(together, outcome.unread()), marked, outcome);
+            } catch (RetryLaterException e) {
+                throw stuck.failed(keys.get(largest), sizes[largest], e);
+            }
+            together.forEach(stuck::arrived);
         }
         return outcome;
     }

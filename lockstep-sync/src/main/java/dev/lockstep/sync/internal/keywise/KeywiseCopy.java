@@ -10,6 +10,7 @@ import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.TopologyWatcher;
 import io.netty.channel.EventLoopGroup;
+import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
@@ -36,6 +37,7 @@ public final class KeywiseCopy implements Runnable {
      * @param loops for the connections to the source
      * @param throttle limits the reads, and so the writes
      * @param heapBytes of which the marks, the digests and single values get their shares
+     * @param checkEvery the pause before a slow round checks the feeds
      */
     public record Setup(
             Deployment source,
@@ -44,10 +46,12 @@ public final class KeywiseCopy implements Runnable {
             CopyContext context,
             Throttle throttle,
             long heapBytes,
+            Duration checkEvery,
             KeywiseProgress progress) {}
 
     private final Setup setup;
     private final Marks marks;
+    private final StuckKeys stuck = new StuckKeys();
     private final FormerWriters formerWriters = new FormerWriters();
     private final Set<CompletableFuture<Void>> requests = ConcurrentHashMap.newKeySet();
     private volatile @Nullable RuntimeException end;
@@ -110,7 +114,7 @@ public final class KeywiseCopy implements Runnable {
             News news = News.offeredBy(setup.source(), setup.loops(), source.addresses());
             setup.progress().news(news);
             marks.everything();
-            KeywiseSession session = new KeywiseSession(setup, source, target, news, marks, requests);
+            KeywiseSession session = new KeywiseSession(setup, source, target, news, marks, stuck, requests);
             try (session) {
                 if (feedsKeptSilent) {
                     session.distrustFeeds();

@@ -27,7 +27,6 @@ final class KeywiseSession implements AutoCloseable {
      * later, and a feed or a counter reports it. */
 
     private static final long SECOND = TimeUnit.SECONDS.toNanos(1);
-    private static final long MINUTE = TimeUnit.MINUTES.toNanos(1);
     private static final long IDLE_MILLIS = 20;
 
     /** A few marks wait so long for more, which spares the source round trips and repeated reads. */
@@ -48,6 +47,7 @@ final class KeywiseSession implements AutoCloseable {
     private final Evictions evictions;
     private final Pace pace;
     private final ValueReader reader;
+    private final ValueWriter writer;
     private final KeyCopier copier;
     private final KeywiseGuard guard;
     private final KeywiseRecords records;
@@ -74,6 +74,7 @@ final class KeywiseSession implements AutoCloseable {
             TargetNodes target,
             News news,
             Marks marks,
+            StuckKeys stuck,
             Set<CompletableFuture<Void>> requests) {
         this.setup = setup;
         this.context = setup.context();
@@ -85,10 +86,11 @@ final class KeywiseSession implements AutoCloseable {
         this.pace = new Pace(setup.throttle());
         this.reader = new ValueReader(source);
         QuietKeys quiet = new QuietKeys(setup.heapBytes() / 32);
-        this.copier = new KeyCopier(reader, new ValueWriter(target, context), setup, marks, quiet, pace);
+        this.writer = new ValueWriter(target, context);
+        this.copier = new KeyCopier(reader, writer, setup, marks, quiet, pace, stuck);
         this.guard = new KeywiseGuard(source, reader, target, store, setup);
         this.records = new KeywiseRecords(target, store, context);
-        this.coverage = new Coverage(source, news, setup, marks, quiet, plan);
+        this.coverage = new Coverage(source, news, setup, marks, quiet, plan, databases);
         this.settlements = new Settlements(requests, plan, marks);
     }
 
@@ -98,6 +100,7 @@ final class KeywiseSession implements AutoCloseable {
         wasLive = guard.check();
         evictions.begin();
         records.begin(source);
+        writer.removeLeftovers();
         coverage.mend();
         look();
         lastRoundBeganAt = context.now();
@@ -201,7 +204,8 @@ final class KeywiseSession implements AutoCloseable {
         if (round != null && !roundIsOwed && plan.isOwing()) {
             round = null; // what is owed needs a round from its beginning
         }
-        if (round == null && plan.isDue(now, coverage.isBelieved() ? MINUTE : SECOND)) {
+        if (round == null
+                && plan.isDue(now, coverage.isBelieved() ? setup.checkEvery().toNanos() : SECOND)) {
             beginRound();
         }
         Round current = round;
@@ -216,6 +220,9 @@ final class KeywiseSession implements AutoCloseable {
         outcome.unread().forEach(key -> marks.postpone(key, null));
         audit(outcome.changed());
         if (current.isDone()) {
+            // A key that was renamed or flushed under the round has escaped it, which those who wait must learn.
+            coverage.fence();
+            look();
             endRound(current.wasWhole(coverage.isBelieved()));
         }
         return !slow;

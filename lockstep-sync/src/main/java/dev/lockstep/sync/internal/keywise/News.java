@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.keywise;
 
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.server.ChangeFeed;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
@@ -10,6 +11,7 @@ import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import io.netty.channel.EventLoopGroup;
 import java.util.List;
+import org.jspecify.annotations.Nullable;
 
 /**
  * How a copy key by key learns which keys have changed.
@@ -25,6 +27,8 @@ public record News(Kind kind, boolean certain, String why) {
         EVENTS,
         NONE
     }
+
+    static final CommandWords SETTING = CommandWords.of("CONFIG", "GET", "notify-keyspace-events");
 
     private static final ChangeFeed.Listener DEAF = new ChangeFeed.Listener() {
         @Override
@@ -52,9 +56,8 @@ public record News(Kind kind, boolean certain, String why) {
         boolean certain = true;
         for (NodeAddress node : primaries) {
             try (ServerProbe probe = ServerProbe.open(source, loops, node)) {
-                List<Reply> setting = Replies.elements(probe.ask("CONFIG", "GET", "notify-keyspace-events"));
-                String flags = setting.size() == 2 ? Replies.text(setting.get(1)) : null;
-                if (flags != null && !(flags.contains("E") && flags.contains("A"))) {
+                String flags = flags(probe.ask(SETTING));
+                if (flags != null && !tellAll(flags)) {
                     return new News(
                             Kind.NONE,
                             false,
@@ -68,6 +71,16 @@ public record News(Kind kind, boolean certain, String why) {
             }
         }
         return new News(Kind.EVENTS, certain, noTracking);
+    }
+
+    /** The flags in a reply to {@link #SETTING}; null if the server hides them. */
+    static @Nullable String flags(Reply reply) {
+        List<Reply> setting = Replies.elements(reply);
+        return setting.size() == 2 ? Replies.text(setting.get(1)) : null;
+    }
+
+    static boolean tellAll(@Nullable String flags) {
+        return flags != null && flags.contains("E") && flags.contains("A");
     }
 
     /** A sentence for the user, without its full stop. */

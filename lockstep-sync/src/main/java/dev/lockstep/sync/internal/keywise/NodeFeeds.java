@@ -46,13 +46,15 @@ final class NodeFeeds implements AutoCloseable {
 
     private final Opener opener;
     private final Marks marks;
+    private final Flushes flushes;
     private final Selection selection;
     private final List<Feed> feeds = new ArrayList<>();
     private volatile boolean heard;
 
-    NodeFeeds(Opener opener, Marks marks, Selection selection) {
+    NodeFeeds(Opener opener, Marks marks, Flushes flushes, Selection selection) {
         this.opener = opener;
         this.marks = marks;
+        this.flushes = flushes;
         this.selection = selection;
     }
 
@@ -155,6 +157,7 @@ final class NodeFeeds implements AutoCloseable {
         @Override
         public void key(int database, byte[] key) {
             heard = true;
+            flushes.written(key);
             if ((database == Marks.ANY_DATABASE || selection.hasDatabase(database))
                     && selection.keys().means(key)) {
                 marks.add(DatabaseKey.of(database, key));
@@ -163,7 +166,8 @@ final class NodeFeeds implements AutoCloseable {
 
         @Override
         public void everything() {
-            marks.everything();
+            flushes.flushed();
+            marks.wake();
         }
 
         @Override

@@ -8,6 +8,7 @@ final class RoundPlan {
     private long whole;
     private long owed = 1;
     private long afterGap = 1;
+    private long afterLoss = 1;
     private long endedAt;
 
     /** Asks for a round that begins after this call. */
@@ -17,6 +18,12 @@ final class RoundPlan {
 
     /** Changes may have gone untold until now. */
     void gap() {
+        flush();
+        afterLoss = owed;
+    }
+
+    /** Keys may have vanished untold. That is a gap too, but it hides no write. */
+    void flush() {
         owe();
         afterGap = owed;
     }
@@ -29,6 +36,11 @@ final class RoundPlan {
     /** The round that makes up for the latest gap. */
     long afterGap() {
         return afterGap;
+    }
+
+    /** As {@link #afterGap}, without the flushes. */
+    long afterLoss() {
+        return afterLoss;
     }
 
     boolean isOwing() {

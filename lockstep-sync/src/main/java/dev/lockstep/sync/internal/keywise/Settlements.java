@@ -9,10 +9,14 @@ import java.util.concurrent.CompletableFuture;
 final class Settlements {
 
     /* A request begins with a fence and a look at the counters, after which each earlier change is a mark or is owed to a round.
-     * Then it waits for that round, and then for the marks so far, which include the keys that the round could not read. */
+     * Then it waits for that round, and then for the marks so far, which include the keys that the round could not read.
+     *
+     * A flush under that round may remove a key before the round has read it, so that the target keeps an old value. The next round
+     * deletes that key. Later flushes hide nothing that the request waits for, so that they cannot hold it up for ever. */
 
     private static final class Waiting {
         long round;
+        boolean extended;
         long mark = -1;
 
         Waiting(long round) {
@@ -53,9 +57,14 @@ final class Settlements {
     /** Completes the requests that are fulfilled. Call it only while no mark is taken and not yet worked off. */
     void complete() {
         begun.forEach((request, waiting) -> {
-            if (waiting.round < plan.afterGap()) { // the gap may have dropped marks that it waits for
-                waiting.round = plan.afterGap();
+            if (waiting.round < plan.afterLoss()) { // the gap may have dropped marks that it waits for
+                waiting.round = plan.afterLoss();
+                waiting.extended = false;
                 waiting.mark = -1;
+            }
+            if (plan.hasDone(waiting.round) && !waiting.extended) {
+                waiting.round = Math.max(waiting.round, plan.afterGap());
+                waiting.extended = true;
             }
             if (plan.hasDone(waiting.round)) {
                 waiting.mark = waiting.mark < 0 ? marks.latest() : waiting.mark;

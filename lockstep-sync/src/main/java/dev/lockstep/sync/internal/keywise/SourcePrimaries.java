@@ -17,6 +17,7 @@ import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.TopologyWatcher;
+import dev.lockstep.topology.internal.InfoText;
 import dev.lockstep.topology.internal.KeySlot;
 import dev.lockstep.topology.internal.Keyspace;
 import io.netty.channel.EventLoopGroup;
@@ -43,6 +44,7 @@ final class SourcePrimaries implements AutoCloseable {
     private static final CommandWords ROLE = CommandWords.of("INFO", "replication");
     private static final CommandWords KEYSPACE = CommandWords.of("INFO", "keyspace");
     private static final CommandWords NODES = CommandWords.of("CLUSTER", "NODES");
+    private static final String NO_HISTORY = "0".repeat(40);
 
     /** @param runId of its process; empty if it does not say */
     record Primary(String shard, ServerLink link, Replies replies, String runId) {
@@ -61,6 +63,9 @@ final class SourcePrimaries implements AutoCloseable {
     private final List<Primary> all = new ArrayList<>();
     private final Map<Primary, SlotView> views = new HashMap<>();
     private final @Nullable Primary[] owners = new Primary[KeySlot.COUNT];
+    /** The history that each primary had before its latest promotion. */
+    private final Map<Primary, String> formerHistories = new HashMap<>();
+
     private long moves;
 
     SourcePrimaries(TopologyWatcher watcher, boolean sharded) {
@@ -300,10 +305,16 @@ final class SourcePrimaries implements AutoCloseable {
             for (int place : selects) {
                 primary.accepted(replies.get(place), CommandWords.of("SELECT"));
             }
-            String role = Replies.info(primary.accepted(replies.get(replies.size() - 1), ROLE))
-                    .field("role");
+            InfoText info = Replies.info(primary.accepted(replies.get(replies.size() - 1), ROLE));
+            String role = info.field("role");
             if (role != null && !role.equals("master")) {
                 throw suspect(primary, primary.replies() + " is not a primary of the source any more");
+            }
+            // No feed tells of the keys that a replica loads.
+            String former = Objects.requireNonNullElse(info.field("master_replid2"), NO_HISTORY);
+            String seen = formerHistories.put(primary, former);
+            if (seen != null && !former.equals(seen) && !former.equals(NO_HISTORY)) {
+                throw suspect(primary, primary.replies() + " of the source has been a replica meanwhile");
             }
         }
     }

@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.keywise;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
+import dev.lockstep.sync.internal.apply.LargeValues;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.keywise.ValueReader.Value;
@@ -20,37 +21,53 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.TreeMap;
 
 /** Puts values in place at the target, and deletes the keys that have none. Confined to one thread. */
 final class ValueWriter {
 
+    private record Write(DatabaseKey key, TargetNode primary, CommandWords command) {}
+
     private final TargetNodes target;
     private final CopyContext context;
+    private final LargeValues large;
 
     ValueWriter(TargetNodes target, CopyContext context) {
         this.target = target;
         this.context = context;
+        this.large = new LargeValues(target, context.selection());
+    }
+
+    /** Removes the parts of large values that an earlier session has left. */
+    void removeLeftovers() throws RetryLaterException, InterruptedException {
+        large.removeLeftovers(slot -> true);
     }
 
     /** Returns when the target has answered all, so that no later value of a key can overtake these. */
     void put(List<Value> values) throws RetryLaterException, InterruptedException {
-        Map<Integer, List<Value>> byDatabase = new TreeMap<>();
+        Map<Integer, List<Write>> byDatabase = new TreeMap<>();
         for (Value read : values) {
             if (!context.selection().takesAtSource(read.key())) {
                 continue;
             }
             Value value = read.under(context.selection().atTarget(read.key()));
             if (value.key().database() < context.databases()) {
-                byDatabase
-                        .computeIfAbsent(value.key().database(), none -> new ArrayList<>())
-                        .add(value);
+                Write write =
+                        new Write(value.key(), target.of(KeySlot.of(value.key().bytes())), replacing(value));
+                if (large.isTooLarge(write.primary(), write.command())) {
+                    large.put(value.key(), Objects.requireNonNull(value.payload()), value.expireAt(), context);
+                } else {
+                    byDatabase
+                            .computeIfAbsent(value.key().database(), none -> new ArrayList<>())
+                            .add(write);
+                }
             } else if (value.payload() != null) {
                 throw new OperatorNeededException("The source has the " + value.key() + ", and the target has only "
                         + context.databases() + " databases. Choose some with --databases, or another target");
             }
         }
-        for (Map.Entry<Integer, List<Value>> each : byDatabase.entrySet()) {
+        for (Map.Entry<Integer, List<Write>> each : byDatabase.entrySet()) {
             // Only a single node has several databases. If it refuses one, no key may follow.
             Replies single = target.of(0).replies();
             if (each.getKey() != 0) {
@@ -63,15 +80,14 @@ final class ValueWriter {
         }
     }
 
-    private void putSelected(List<Value> values) throws RetryLaterException, InterruptedException {
+    private void putSelected(List<Write> writes) throws RetryLaterException, InterruptedException {
         record Batch(Pipeline pipeline, List<DatabaseKey> keys) {}
         Map<TargetNode, Batch> batches = new HashMap<>();
-        for (Value value : values) {
+        for (Write write : writes) {
             Batch batch = batches.computeIfAbsent(
-                    target.of(KeySlot.of(value.key().bytes())),
-                    node -> new Batch(new Pipeline(node.link(), node.replies()), new ArrayList<>()));
-            batch.pipeline().add(replacing(value));
-            batch.keys().add(value.key());
+                    write.primary(), node -> new Batch(new Pipeline(node.link(), node.replies()), new ArrayList<>()));
+            batch.pipeline().add(write.command());
+            batch.keys().add(write.key());
         }
         batches.values().forEach(batch -> batch.pipeline().send());
         for (Map.Entry<TargetNode, Batch> each : batches.entrySet()) {

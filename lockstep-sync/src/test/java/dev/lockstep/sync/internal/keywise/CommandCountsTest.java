@@ -24,7 +24,7 @@ class CommandCountsTest {
     void eachFeedHasItsOwnSilences() {
         CommandCounts after = counts(2, "flushdb", "pfcount", "xadd", "function|list");
         assertThat(after.since(counts(1), News.Kind.TRACKING)).isEmpty();
-        assertThat(after.since(counts(1), News.Kind.EVENTS)).containsOnly(Untold.EVERYTHING, Untold.HYPERLOGLOGS);
+        assertThat(after.since(counts(1), News.Kind.EVENTS)).containsOnly(Untold.FLUSH, Untold.HYPERLOGLOGS);
         assertThat(counts(2, "xgroup|setid", "function|load").since(counts(1), News.Kind.TRACKING))
                 .containsOnly(Untold.STREAMS, Untold.FUNCTIONS);
         assertThat(counts(2, "swapdb").since(counts(1, "swapdb"), News.Kind.TRACKING))

@@ -1,0 +1,47 @@
+package dev.lockstep.sync.internal.keywise;
+
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import java.util.HashMap;
+import java.util.Locale;
+import java.util.Map;
+
+/**
+ * The large keys at which sessions have ended without an answer. Each new attempt blocks the source for a DUMP, so the copy gives up
+ * after a few. Confined to one thread.
+ */
+final class StuckKeys {
+
+    private static final long LARGE_BYTES = 1 << 20;
+    private static final int ATTEMPTS = 3;
+
+    private final Map<DatabaseKey, Integer> failures = new HashMap<>();
+
+    /**
+     * Returns the failure that ends the session.
+     *
+     * @param key the largest of those that were on their way
+     * @throws OperatorNeededException if it ends the copy
+     */
+    RetryLaterException failed(DatabaseKey key, long bytes, RetryLaterException why) {
+        if (bytes < LARGE_BYTES || !why.isUnanswered()) {
+            return why;
+        }
+        String what = String.format(Locale.ROOT, "%s, which has about %,d MiB", key, bytes >> 20);
+        if (failures.merge(key, 1, Integer::sum) < ATTEMPTS) {
+            return new RetryLaterException("the " + what + ", did not arrive: " + why.getMessage());
+        }
+        throw new OperatorNeededException(ATTEMPTS + " attempts to copy the " + what + ", have failed; the last one: "
+                + why.getMessage()
+                + ". If the server needs longer for this value, raise the timeout in its URI. If it closes the connection, raise"
+                + " its client-output-buffer-limit (source) or client-query-buffer-limit (target). Or leave the key out with"
+                + " --exclude");
+    }
+
+    void arrived(DatabaseKey key) {
+        if (!failures.isEmpty()) { // spares each key the hash of its name
+            failures.remove(key);
+        }
+    }
+}
