@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.TreeSet;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
 /** The options that select keys, and map them. Without them, all keys are selected. */
@@ -51,6 +52,15 @@ final class KeyChoice {
             order = 6)
     private List<String> mappedPrefixes = new ArrayList<>();
 
+    @Option(
+            names = "--copy-name",
+            paramLabel = "NAME",
+            description =
+                    "The name of this copy, if several sources are copied into one target. The options above must keep their"
+                            + " keys apart. Function libraries that only the target has are ignored.",
+            order = 7)
+    private @Nullable String copyName;
+
     boolean isByPattern() {
         return !include.isEmpty() || !exclude.isEmpty();
     }
@@ -66,7 +76,7 @@ final class KeyChoice {
         for (String pair : mappedPrefixes) {
             chosen = chosen.mapPrefix(prefix(pair, 0), prefix(pair, 1));
         }
-        return chosen;
+        return copyName == null ? chosen : chosen.copyName(copyName);
     }
 
     /** @throws IllegalArgumentException if an option is malformed */
@@ -76,7 +86,7 @@ final class KeyChoice {
                 .databases(databases);
         mappedDatabases.forEach(pair -> verify.mapDatabase(number(pair, 0), number(pair, 1)));
         mappedPrefixes.forEach(pair -> verify.mapPrefix(prefix(pair, 0), prefix(pair, 1)));
-        return verify;
+        return copyName == null ? verify : verify.sharedTarget();
     }
 
     private static int number(String pair, int side) {

@@ -32,7 +32,7 @@ import picocli.CommandLine.Option;
         description = {
             "Copies one deployment to another, and then every change, until you press Ctrl-C.",
             "The two may be of different kinds, such as a single server and a Redis Cluster. Keys that only the target"
-                    + " has are removed. Nothing else may write to the target.",
+                    + " has are removed. Nothing else may write to the target, except for other copies with --copy-name.",
             "If the command is stopped or killed, start it again: it continues where it was, and applies nothing twice."
         },
         footer = {

@@ -129,6 +129,7 @@ final class HandOver implements AutoCloseable {
                 records.await(each, CommandWords.of("UNLINK"));
             }
             keeper.rest(); // or it would take the missing lease for a loss
+            context.ownership().register().leave(records);
             records.ask(
                     CommandWords.of("DEL", context.own().owner(), context.own().epoch()));
             replicated.await(context::now);

@@ -1,9 +1,12 @@
 package dev.lockstep.sync;
 
+import dev.lockstep.sync.Preflight.Finding;
+import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.custody.ShardNumbers;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.outlet.CopyRecord;
+import dev.lockstep.sync.internal.outlet.CopyRegister;
 import dev.lockstep.sync.internal.outlet.DeploymentIdentity;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerProbe;
@@ -12,7 +15,9 @@ import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
 import io.netty.channel.EventLoopGroup;
+import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -22,13 +27,20 @@ import org.slf4j.LoggerFactory;
  * One side of a copy as it was found before the copy begins. Immutable.
  *
  * @param histories of its primaries, and those that they continue
- * @param memory its record of a copy into it
+ * @param memory its record of the copy into it that has the name which was asked for
+ * @param copies its records of all copies into it
+ * @param listed its register of named copies
  */
-record KnownDeployment(DeploymentIdentity identity, Set<String> histories, CopyRecord memory) {
+record KnownDeployment(
+        DeploymentIdentity identity,
+        Set<String> histories,
+        CopyRecord memory,
+        List<CopyRecord> copies,
+        CopyRegister.Listed listed) {
 
     private static final Logger LOG = LoggerFactory.getLogger(KnownDeployment.class);
 
-    static KnownDeployment look(Deployment deployment, Topology topology, EventLoopGroup loops)
+    static KnownDeployment look(Deployment deployment, Topology topology, EventLoopGroup loops, OwnKeys own)
             throws RetryLaterException, InterruptedException {
         Set<String> histories = new HashSet<>();
         topology.shards().forEach(shard -> histories.addAll(ShardNumbers.histories(shard)));
@@ -46,11 +58,21 @@ record KnownDeployment(DeploymentIdentity identity, Set<String> histories, CopyR
                         refusal.text(),
                         OwnKeys.PREFIX);
             }
+            CopyRegister.Listed listed =
+                    CopyRegister.Listed.of(records, own.isNamed() ? probe.ask("GET", OwnKeys.UNNAMED.owner()) : null);
+            List<CopyRecord> copies = new ArrayList<>(List.of(CopyRecord.of(records)));
+            for (String name : listed.entries().keySet()) {
+                copies.add(CopyRecord.of(probe.ask("HGETALL", new OwnKeys(name).records())));
+            }
             String nodes = deployment.mode() == Deployment.Mode.CLUSTER ? probe.text("CLUSTER", "NODES") : "";
             return new KnownDeployment(
                     DeploymentIdentity.of(deployment, topology, nodes == null ? "" : nodes),
                     histories,
-                    CopyRecord.of(records));
+                    listed.lacks(own)
+                            ? CopyRecord.NOTHING
+                            : CopyRecord.of(own.isNamed() ? probe.ask("HGETALL", own.records()) : records),
+                    copies,
+                    listed);
         }
     }
 
@@ -69,14 +91,30 @@ record KnownDeployment(DeploymentIdentity identity, Set<String> histories, CopyR
      */
     @Nullable
     String circleWith(KnownDeployment target, Selection selection) {
-        DeploymentIdentity from = memory.source();
-        boolean isBack = memory.continues(target.histories()) || (from != null && from.isSame(target.identity()));
-        String copied = memory.selection();
-        if (!isBack || !selection.mayShareKeys(copied == null ? Selection.ALL : Selection.parse(copied))) {
+        if (copies.stream().noneMatch(copy -> leadsBack(copy, target, selection))) {
             return null;
         }
         return "The source is itself a copy of the target, so that every write would go round for ever. If that copy has ended, "
                 + "delete the keys of the source that begin with " + OwnKeys.PREFIX
                 + "; a cut-over does it. If it goes on, choose keys that it leaves out";
+    }
+
+    private static boolean leadsBack(CopyRecord copy, KnownDeployment target, Selection selection) {
+        DeploymentIdentity from = copy.source();
+        boolean isBack = copy.continues(target.histories()) || (from != null && from.isSame(target.identity()));
+        String copied = copy.selection();
+        return isBack && selection.mayShareKeys(copied == null ? Selection.ALL : Selection.parse(copied));
+    }
+
+    /** What the other copies into this deployment mean for one of this selection. */
+    List<Finding> sharing(Selection selection) {
+        String objection = listed.objection(selection);
+        if (objection != null) {
+            return List.of(new Finding(Weight.FAILS, objection, ""));
+        }
+        List<String> others = listed.besides(selection.own());
+        return others.isEmpty()
+                ? List.of()
+                : List.of(new Finding(Weight.OK, "No key of this copy can meet one of the copies " + others, ""));
     }
 }

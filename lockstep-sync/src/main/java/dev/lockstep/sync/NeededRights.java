@@ -196,8 +196,8 @@ final class NeededRights {
     }
 
     /** @param slot one that the node owns */
-    static List<CommandWords> ofTarget(int slot, boolean sharded, Existing existing) {
-        String key = OwnKeys.UNNAMED.checkpoints(slot);
+    static List<CommandWords> ofTarget(int slot, boolean sharded, Existing existing, OwnKeys own) {
+        String key = own.checkpoints(slot);
         List<CommandWords> needed = new ArrayList<>(List.of(
                 CommandWords.of("INFO"),
                 CommandWords.of("CLIENT", "LIST"),
@@ -228,7 +228,9 @@ final class NeededRights {
         } else {
             needed.add(CommandWords.of("SELECT", "0"));
         }
-        if (existing == Existing.WIPE) {
+        if (own.isNamed()) {
+            needed.add(CommandWords.of("WATCH", key));
+        } else if (existing == Existing.WIPE) {
             needed.add(CommandWords.of("FLUSHALL", "ASYNC"));
         }
         return needed;

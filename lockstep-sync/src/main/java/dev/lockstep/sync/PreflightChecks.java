@@ -313,13 +313,15 @@ final class PreflightChecks {
             fail("Another process copies to this target: " + seen.owner(), "Stop that one first");
         }
         long there = keys(seen.targets(), selection::hasDatabase) - seen.held().ownKeys();
-        boolean someOnly = !selection.keys().isAll() || selection.map().renames();
+        boolean someOnly = !selection.keys().isAll()
+                || selection.map().renames()
+                || selection.own().isNamed();
         if (seen.held().copy()) {
             String objection = TargetPreparation.objection(seen.held().selection(), selection);
             if (objection == null) {
                 ok("The target holds this copy already, and sync continues it");
             } else {
-                fail(objection, TargetPreparation.ADVICE);
+                fail(objection, TargetPreparation.advice(selection));
             }
         } else if (there > 0) {
             switch (existing) {
@@ -339,7 +341,13 @@ final class PreflightChecks {
                     }
                 }
                 case WIPE ->
-                    warn("The target has " + number(there) + " keys, and will be emptied (--existing wipe)", "");
+                    warn(
+                            "The target has " + number(there) + " keys, and "
+                                    + (selection.own().isNamed()
+                                            ? "the chosen ones will be removed"
+                                            : "will be emptied")
+                                    + " (--existing wipe)",
+                            "");
             }
         }
     }

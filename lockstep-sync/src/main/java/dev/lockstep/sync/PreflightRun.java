@@ -74,6 +74,10 @@ final class PreflightRun {
         return CopyWay.of(offer, psync().isRenamed(), memory.lanes());
     }
 
+    private OwnKeys own() {
+        return settings.selection().own();
+    }
+
     private PsyncName psync() {
         return new PsyncName(settings.psyncCommand());
     }
@@ -126,8 +130,8 @@ final class PreflightRun {
         checkApart(from, to);
         try {
             List<NodeAddress> primaries = primaries(from);
-            KnownDeployment here = KnownDeployment.look(settings.source(), from, loops);
-            KnownDeployment there = KnownDeployment.look(settings.target(), to, loops);
+            KnownDeployment here = KnownDeployment.look(settings.source(), from, loops, OwnKeys.UNNAMED);
+            KnownDeployment there = KnownDeployment.look(settings.target(), to, loops, own());
             CopyRecord memory = here.isSourceOf(there.memory()) ? there.memory() : CopyRecord.NOTHING;
             PsyncOffer offer = offer(from);
             CopyWay way = way(offer, memory);
@@ -143,11 +147,11 @@ final class PreflightRun {
             for (NodeAddress node : primaries(to)) {
                 try (ServerProbe probe = ServerProbe.open(settings.target(), loops, node)) {
                     if (targets.isEmpty()) {
-                        owner = probe.text("GET", OwnKeys.UNNAMED.owner());
+                        owner = probe.text("GET", own().owner());
                         held = held(probe, memory);
                     }
                     targets.add(probe.thoroughly(
-                            NeededRights.ofTarget(slotOf(to, node), isSharded(), settings.existing()),
+                            NeededRights.ofTarget(slotOf(to, node), isSharded(), settings.existing(), own()),
                             wallClock,
                             OF_TARGET));
                 }
@@ -170,7 +174,13 @@ final class PreflightRun {
             if (circle != null) {
                 findings.add(new Finding(Weight.FAILS, circle, ""));
             }
-            if (!settings.replacesByNothing() && !held.copy() && isEmpty(sources) && !isEmpty(targets)) {
+            findings.addAll(there.sharing(settings.selection()));
+            // The keys of a shared target may all belong to other copies.
+            if (!own().isNamed()
+                    && !settings.replacesByNothing()
+                    && !held.copy()
+                    && isEmpty(sources)
+                    && !isEmpty(targets)) {
                 findings.add(new Finding(
                         Weight.FAILS,
                         "The source holds no key, but the target does: nothing will be removed, and the copy waits until the"
@@ -248,13 +258,15 @@ final class PreflightRun {
         }
     }
 
-    /** Refuses a source that is itself a copy of the target, since that would never end. Returns the source. */
-    KnownDeployment checkNoCircle(Topology from, Topology to) throws InterruptedException {
+    /** Refuses a source that is itself a copy of the target, and a target in which another copy is in the way. Returns the source. */
+    KnownDeployment checkOtherCopies(Topology from, Topology to) throws InterruptedException {
         try {
-            KnownDeployment here = KnownDeployment.look(settings.source(), from, loops);
-            String circle = here.circleWith(KnownDeployment.look(settings.target(), to, loops), settings.selection());
-            if (circle != null) {
-                throw new SyncException(circle);
+            KnownDeployment here = KnownDeployment.look(settings.source(), from, loops, OwnKeys.UNNAMED);
+            KnownDeployment there = KnownDeployment.look(settings.target(), to, loops, own());
+            String circle = here.circleWith(there, settings.selection());
+            String objection = circle != null ? circle : there.listed().objection(settings.selection());
+            if (objection != null) {
+                throw new SyncException(objection);
             }
             return here;
         } catch (RetryLaterException e) {
@@ -300,15 +312,10 @@ final class PreflightRun {
                 .orElse(0);
     }
 
-    private static DeploymentFacts.Held held(ServerProbe probe, CopyRecord memory)
+    private DeploymentFacts.Held held(ServerProbe probe, CopyRecord memory)
             throws RetryLaterException, InterruptedException {
         Reply own = probe.ask(
-                "EXISTS",
-                OwnKeys.UNNAMED.records(),
-                OwnKeys.UNNAMED.owner(),
-                OwnKeys.UNNAMED.epoch(),
-                OwnKeys.UNNAMED.checkpoints(0),
-                OwnKeys.UNNAMED.waitMarker(0));
+                "EXISTS", own().records(), own().owner(), own().epoch(), own().checkpoints(0), own().waitMarker(0));
         return new DeploymentFacts.Held(memory.isBegun(), memory.selection(), Replies.number(own, 0));
     }
 

@@ -3,7 +3,6 @@ package dev.lockstep.sync;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.CopyRecord;
 import dev.lockstep.sync.internal.outlet.LeaseKeeper;
-import dev.lockstep.sync.internal.outlet.Ownership;
 import dev.lockstep.sync.internal.server.ServerLinkOpener;
 import dev.lockstep.sync.internal.source.PsyncOffer;
 import dev.lockstep.sync.internal.source.SourcePause;
@@ -34,8 +33,8 @@ import org.slf4j.LoggerFactory;
  * }
  * }</pre>
  *
- * <p>Nothing else may write to the target meanwhile. If the process is killed, at any moment, the same copy resumes when it is
- * started again. Its spool folder spares it a full copy. Thread-safe.
+ * <p>Nothing else may write to the target meanwhile, except for other {@link SyncSettings#copyName named copies}. If the process is
+ * killed, at any moment, the same copy resumes when it is started again. Its spool folder spares it a full copy. Thread-safe.
  */
 public final class Sync implements AutoCloseable {
     /* The keeper takes the target's lease for this process, and renews it. Each source shard has a spool, and a thread that copies
@@ -96,14 +95,11 @@ public final class Sync implements AutoCloseable {
                 settings.target(),
                 target,
                 targetLoops,
-                new Ownership(
-                        settings.owner(),
-                        SyncSettings.run(),
-                        settings.selection().own()),
+                settings.ownership(),
                 System::nanoTime,
                 System::currentTimeMillis,
                 settings.options(System::nanoTime));
-        KnownDeployment known = checks.checkNoCircle(source.current(), target.current());
+        KnownDeployment known = checks.checkOtherCopies(source.current(), target.current());
         this.keeper = opened(LeaseKeeper.start(context), LeaseKeeper::close);
         if (keeper.memory().lanes().isEmpty()
                 || !known.isSourceOf(keeper.memory())) { // a copy that resumes checks each write
@@ -113,7 +109,7 @@ public final class Sync implements AutoCloseable {
         CopyRecord memory = preparation.prepare(keeper.memory());
         try {
             // A copy in the other direction may have begun at the same time.
-            checks.checkNoCircle(source.current(), target.current());
+            checks.checkOtherCopies(source.current(), target.current());
         } catch (SyncException | OperatorNeededException e) {
             preparation.undo(memory);
             throw e;

@@ -4,7 +4,10 @@ import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.Glob;
 import dev.lockstep.sync.internal.key.KeyFilter;
 import dev.lockstep.sync.internal.key.KeyMap;
+import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.CopyRegister;
+import dev.lockstep.sync.internal.outlet.Ownership;
 import dev.lockstep.sync.internal.outlet.Throttle;
 import dev.lockstep.sync.internal.rdb.Loss;
 import dev.lockstep.sync.internal.server.RateLimit;
@@ -197,6 +200,18 @@ public final class SyncSettings {
         return mapping(selection().map().withPrefix(from, to));
     }
 
+    /**
+     * Lets this copy share its target with copies of other sources, each under another name. It begins only if its databases,
+     * patterns and mappings keep its keys apart from theirs. It changes no other keys, even with {@link Existing#WIPE}, and removes
+     * no function libraries.
+     *
+     * @throws IllegalArgumentException unless the name has 1 to 40 of ASCII's letters and digits, '_', '.' and '-'
+     */
+    public SyncSettings copyName(String name) {
+        return with(next -> next.selection = new Selection(
+                selection().databases(), selection().keys(), selection().map(), OwnKeys.named(name)));
+    }
+
     private SyncSettings mapping(KeyMap map) {
         return with(next -> next.selection = new Selection(
                 selection().databases(), selection().keys(), map, selection().own()));
@@ -335,8 +350,13 @@ public final class SyncSettings {
                 new LeftOut(listener()));
     }
 
+    /** The claim of one run to the target. */
+    Ownership ownership() {
+        return new Ownership(owner(), run(), new CopyRegister(selection(), source.toString()));
+    }
+
     /** Describes this process in the lease and in messages. */
-    String owner() {
+    private String owner() {
         String host;
         try {
             host = InetAddress.getLocalHost().getHostName();
@@ -347,14 +367,15 @@ public final class SyncSettings {
     }
 
     /** A random id of one run. */
-    static String run() {
+    private static String run() {
         return Long.toHexString(new SecureRandom().nextLong());
     }
 
     /** This copy's subfolder of the spool folder, so that several copies can share that. */
     Path folder() {
         CRC32C names = new CRC32C();
-        names.update((nameOf(source) + " " + nameOf(target)).getBytes(StandardCharsets.UTF_8));
+        String copy = selection().own().isNamed() ? " " + selection().own().name() : "";
+        names.update((nameOf(source) + " " + nameOf(target) + copy).getBytes(StandardCharsets.UTF_8));
         return choices.spool.resolve(Long.toHexString(names.getValue()));
     }
 

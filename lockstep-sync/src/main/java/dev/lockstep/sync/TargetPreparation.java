@@ -3,14 +3,15 @@ package dev.lockstep.sync;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.KeyText;
-import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.CopyNotes;
 import dev.lockstep.sync.internal.outlet.CopyNotes.Note;
 import dev.lockstep.sync.internal.outlet.CopyRecord;
+import dev.lockstep.sync.internal.outlet.CopyRegister;
 import dev.lockstep.sync.internal.outlet.ExcludedKeys;
 import dev.lockstep.sync.internal.outlet.KeyWalk;
 import dev.lockstep.sync.internal.outlet.ReplicaWait;
+import dev.lockstep.sync.internal.outlet.Sweep;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
@@ -39,10 +40,6 @@ final class TargetPreparation {
     /** If the count is only for the listener, it also stops after so many pages of about 1,000 keys. */
     private static final int MOST_PAGES = 200;
 
-    static final String ADVICE =
-            "Start with the same databases and patterns, or delete the keys of the target that begin with "
-                    + OwnKeys.PREFIX + " for a new full copy";
-
     private final CopyContext context;
     private final SyncSettings settings;
     private final KnownDeployment source;
@@ -65,14 +62,18 @@ final class TargetPreparation {
         }
         if (remembered.isBegun() && !isAnother) {
             checkSame(remembered.selection());
-            if (source.identity().equals(remembered.source()) && !excludesMore(remembered)) {
+            if (source.identity().equals(remembered.source())
+                    && !excludesMore(remembered)
+                    && !context.own().isNamed()) {
                 return remembered;
             }
         }
         try (TargetNodes primaries = context.connect()) {
             TargetStore store = new TargetStore(primaries);
+            CopyRegister register = context.ownership().register();
             if (remembered.isBegun() && !isAnother) {
                 releaseExcluded(primaries, remembered);
+                register.join(store.records());
                 store.write(context.selection(), source.identity());
                 return remembered;
             }
@@ -87,14 +88,19 @@ final class TargetPreparation {
                 // The same URI leads to new servers, as after a cluster was rebuilt. LossGuard checks each shard.
                 checkSame(remembered.selection());
                 releaseExcluded(primaries, remembered);
+                register.join(store.records());
                 store.forgetAll();
                 store.write(context.selection(), source.identity());
                 return store.memory();
             }
-            switch (settings.existing()) {
-                case REPLACE -> announce(primaries);
-                case FAIL -> checkEmpty(primaries, isAnother ? "a copy from another source has" : "no copy has");
-                case WIPE -> empty(primaries);
+            if (settings.existing() == Existing.FAIL) {
+                checkEmpty(primaries, isAnother ? "a copy from another source has" : "no copy has");
+            }
+            register.join(store.records());
+            if (settings.existing() == Existing.REPLACE) {
+                announce(primaries);
+            } else if (settings.existing() == Existing.WIPE) {
+                empty(primaries);
             }
             if (isAnother) {
                 LOG.warn(
@@ -115,6 +121,7 @@ final class TargetPreparation {
         if (!before.isBegun()) {
             try (TargetNodes primaries = context.connect()) {
                 new TargetStore(primaries).forgetCopy();
+                context.ownership().register().leave(primaries.records().replies());
             } catch (RetryLaterException e) {
                 LOG.warn("The target still has records of a copy that did not begin: {}", e.getMessage());
             }
@@ -163,8 +170,13 @@ final class TargetPreparation {
     private void checkSame(@Nullable String before) {
         String objection = objection(before, context.selection());
         if (objection != null) {
-            throw new SyncException(objection + ". " + ADVICE);
+            throw new SyncException(objection + ". " + advice(context.selection()));
         }
+    }
+
+    static String advice(Selection selection) {
+        return "Start with the same databases and patterns, or delete the keys of the target that begin with "
+                + selection.own().prefix() + " for a new full copy";
     }
 
     /** Why a copy with the recorded selection cannot resume with this one; null if it can. */
@@ -208,6 +220,15 @@ final class TargetPreparation {
 
     private void empty(TargetNodes primaries) throws RetryLaterException, InterruptedException {
         ReplicaWait replicated = ReplicaWait.by(primaries, context);
+        if (context.own().isNamed()) {
+            new Sweep(primaries, SlotRange.toSet(List.of(SlotRange.ALL)), context.selection()).all(-1);
+        } else {
+            flush(primaries);
+        }
+        replicated.await(context::now);
+    }
+
+    private void flush(TargetNodes primaries) throws RetryLaterException, InterruptedException {
         for (TargetNode primary : primaries.all()) {
             Replies node = primary.replies();
             boolean keepsOwner = primary == primaries.of(0);
@@ -226,6 +247,5 @@ final class TargetPreparation {
             }
             node.await(done, CommandWords.of("EXEC"));
         }
-        replicated.await(context::now);
     }
 }

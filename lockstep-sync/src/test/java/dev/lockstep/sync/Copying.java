@@ -15,7 +15,7 @@ final class Copying {
 
     private Copying() {}
 
-    /** @param arguments source, target, spool folder, and optionally a prefix and its replacement */
+    /** @param arguments source, target, spool folder, and optionally a prefix, its replacement, and the name of the copy */
     public static void main(String... arguments) throws InterruptedException {
         Thread parent = new Thread(Copying::awaitParent, "parent");
         parent.setDaemon(true);
@@ -23,6 +23,7 @@ final class Copying {
         SyncSettings settings = Sync.from(Deployment.parse(arguments[0]))
                 .to(Deployment.parse(arguments[1]))
                 .spool(Path.of(arguments[2]));
+        settings = arguments.length > 5 ? settings.copyName(arguments[5]) : settings;
         try (Sync sync = (arguments.length > 3 ? settings.mapPrefix(arguments[3], arguments[4]) : settings).start()) {
             String[] told = {""};
             sync.await(Duration.ofMillis(100), progress -> {

@@ -105,6 +105,15 @@ public final class Verify {
         return with(settings.map().withPrefix(from, to));
     }
 
+    /**
+     * For a target that {@link dev.lockstep.sync.SyncSettings#copyName several copies share}: function libraries that only the target
+     * has are no difference. The databases, patterns and mappings decide which of its keys count, as always.
+     */
+    public Verify sharedTarget() {
+        settings = settings.withSharedTarget();
+        return this;
+    }
+
     private Verify with(KeyMap map) {
         if (!pair().isEmpty()) {
             throw new IllegalArgumentException("Keys are mapped, and the URIs name databases (" + source.database()

@@ -159,7 +159,15 @@ final class VerifyRun implements AutoCloseable {
 
     /** What differs between the functions of both sides. Any thread may call it. */
     List<String> functions() throws InterruptedException {
-        return SideFacts.differences(new SideFacts(source).functions(), new SideFacts(target).functions());
+        Map<String, Map<String, String>> here = new SideFacts(source).functions();
+        Map<String, Map<String, String>> there = new SideFacts(target).functions();
+        if (settings.shared()) {
+            there.values()
+                    .forEach(libraries -> libraries
+                            .keySet()
+                            .removeIf(name -> here.values().stream().noneMatch(own -> own.containsKey(name))));
+        }
+        return SideFacts.differences(here, there);
     }
 
     VerifyResult result(List<String> functions) {

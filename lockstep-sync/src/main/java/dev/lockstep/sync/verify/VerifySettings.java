@@ -15,6 +15,7 @@ import org.jspecify.annotations.Nullable;
  * @param named how many differing keys, and how many unsettled ones, are named at most
  * @param patience how long a key may take to settle
  * @param fieldExpiry whether the expiry times of hash fields count
+ * @param shared whether the target may have function libraries of other sources
  */
 record VerifySettings(
         KeyFilter filter,
@@ -23,37 +24,42 @@ record VerifySettings(
         int named,
         Duration patience,
         KeyMap map,
-        boolean fieldExpiry) {
+        boolean fieldExpiry,
+        boolean shared) {
 
     static final VerifySettings USUAL =
-            new VerifySettings(KeyFilter.ALL, Set.of(), 0, 100, Duration.ofSeconds(10), KeyMap.NONE, true);
+            new VerifySettings(KeyFilter.ALL, Set.of(), 0, 100, Duration.ofSeconds(10), KeyMap.NONE, true, false);
 
     VerifySettings withFilter(KeyFilter other) {
-        return new VerifySettings(other, databases, rate, named, patience, map, fieldExpiry);
+        return new VerifySettings(other, databases, rate, named, patience, map, fieldExpiry, shared);
     }
 
     VerifySettings withDatabases(Set<Integer> others) {
-        return new VerifySettings(filter, Set.copyOf(others), rate, named, patience, map, fieldExpiry);
+        return new VerifySettings(filter, Set.copyOf(others), rate, named, patience, map, fieldExpiry, shared);
     }
 
     VerifySettings withRate(long other) {
-        return new VerifySettings(filter, databases, other, named, patience, map, fieldExpiry);
+        return new VerifySettings(filter, databases, other, named, patience, map, fieldExpiry, shared);
     }
 
     VerifySettings withNamed(int other) {
-        return new VerifySettings(filter, databases, rate, other, patience, map, fieldExpiry);
+        return new VerifySettings(filter, databases, rate, other, patience, map, fieldExpiry, shared);
     }
 
     VerifySettings withPatience(Duration other) {
-        return new VerifySettings(filter, databases, rate, named, other, map, fieldExpiry);
+        return new VerifySettings(filter, databases, rate, named, other, map, fieldExpiry, shared);
     }
 
     VerifySettings withFieldExpiry(boolean other) {
-        return new VerifySettings(filter, databases, rate, named, patience, map, other);
+        return new VerifySettings(filter, databases, rate, named, patience, map, other, shared);
     }
 
     VerifySettings withMap(KeyMap other) {
-        return new VerifySettings(filter, databases, rate, named, patience, other, fieldExpiry);
+        return new VerifySettings(filter, databases, rate, named, patience, other, fieldExpiry, shared);
+    }
+
+    VerifySettings withSharedTarget() {
+        return new VerifySettings(filter, databases, rate, named, patience, map, fieldExpiry, true);
     }
 
     /** The selected databases of the source that become this one of the target. */

@@ -7,6 +7,7 @@ import dev.lockstep.sync.internal.command.Effect;
 import dev.lockstep.sync.internal.command.ExpectedReply;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.outlet.Libraries;
+import dev.lockstep.sync.internal.outlet.SharedLibraries;
 import dev.lockstep.sync.internal.outlet.Sweep;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
@@ -93,6 +94,9 @@ public final class CrossSlots {
 
             @Override
             public void visit(Effect.Functions functions) throws RetryLaterException, InterruptedException {
+                if (!SharedLibraries.passes(primaries, functions.words())) {
+                    return;
+                }
                 libraries.changed();
                 for (TargetNode primary : primaries.all()) {
                     change(functions, primary);

@@ -15,6 +15,7 @@ import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.outlet.ExpiryGrace;
 import dev.lockstep.sync.internal.spool.ArrivalTimes;
+import dev.lockstep.sync.internal.trouble.DivergenceException;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.sync.internal.trouble.SlotsMovedException;
@@ -157,6 +158,9 @@ public final class Planner {
 
         @Override
         public void visit(Effect.SwapDatabases swap) {
+            if (selection.own().isNamed() && swap.one() != swap.other()) {
+                throw new DivergenceException("the source swapped two databases, and other copies share the target");
+            }
             swap(local.computeIfAbsent(0, slot -> new ArrayList<>()), swap);
         }
 

@@ -3,7 +3,6 @@ package dev.lockstep.sync.internal.apply;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.outlet.ExpiryGrace;
-import dev.lockstep.sync.internal.outlet.Libraries;
 import dev.lockstep.sync.internal.outlet.SlotRouting;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.rdb.Conversion;
@@ -49,9 +48,9 @@ public final class SnapshotCopy {
         /**
          * Called for each function library of the snapshot, even one before the mark.
          *
-         * @param name null if the code has no name, or is too long
+         * @param code null if it is too long
          */
-        default void library(@Nullable String name) {}
+        default void library(byte @Nullable [] code) throws RetryLaterException, InterruptedException {}
 
         /** Everything before this place has been answered. */
         void marked(long place) throws RetryLaterException, InterruptedException;
@@ -123,7 +122,7 @@ public final class SnapshotCopy {
                             && !SnapshotKeys.isOwn(splitter.db(), key);
                 } else if (!isKey) {
                     RdbString code = splitter.value().plain(Integer.MAX_VALUE);
-                    watch.library(code == null ? null : Libraries.name(code.text()));
+                    watch.library(code == null ? null : SnapshotKeys.copy(code));
                 }
                 if (taken && splitter.position() > mark) {
                     if (isKey) {

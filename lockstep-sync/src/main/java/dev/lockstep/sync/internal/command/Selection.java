@@ -86,7 +86,7 @@ public record Selection(Set<Integer> databases, KeyFilter keys, KeyMap map, OwnK
                 && (map.isNone() ? keys.means(key.bytes()) && !key.isOwn() : keys.takes(key.bytes()));
     }
 
-    private List<Integer> sourceDatabases(int target) {
+    List<Integer> sourceDatabases(int target) {
         return map.sourceDatabases(target).stream()
                 .filter(this::hasSourceDatabase)
                 .toList();

@@ -58,14 +58,19 @@ public final class Glob {
 
     /** Whether this pattern is known to match everything that the other one matches. */
     public boolean covers(Glob other) {
+        return Arrays.equals(pattern, other.pattern) || coversAllWith(other.beginning());
+    }
+
+    /** Whether this pattern is known to match every text that begins so. */
+    public boolean coversAllWith(byte[] start) {
         byte[] beginning = beginning();
         boolean isOpen = pattern.length == beginning.length + 1 && pattern[beginning.length] == '*';
-        int difference = Arrays.mismatch(beginning, other.beginning());
-        return Arrays.equals(pattern, other.pattern) || (isOpen && (difference < 0 || difference == beginning.length));
+        int difference = Arrays.mismatch(beginning, start);
+        return isOpen && (difference < 0 || difference == beginning.length);
     }
 
     /** The bytes before the first special character. */
-    private byte[] beginning() {
+    public byte[] beginning() {
         int end = 0;
         while (end < pattern.length && SIGNS.indexOf(pattern[end]) < 0) {
             end++;

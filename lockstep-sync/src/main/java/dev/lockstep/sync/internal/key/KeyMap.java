@@ -167,8 +167,15 @@ public final class KeyMap {
 
     /** Whether the same prefix, or none, is replaced in all keys with this beginning. */
     public boolean treatsAlike(byte[] beginning) {
+        return longerPrefixes(beginning).isEmpty();
+    }
+
+    /** The old prefixes that only some of the keys with this beginning have. */
+    public List<byte[]> longerPrefixes(byte[] beginning) {
         return prefixes.stream()
-                .noneMatch(prefix -> prefix.from().length > beginning.length && begins(prefix.from(), beginning));
+                .map(prefix -> prefix.from().clone())
+                .filter(from -> from.length > beginning.length && begins(from, beginning))
+                .toList();
     }
 
     private static String brief(byte[] key) {

@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.keywise;
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.outlet.SharedLibraries;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.server.PassingErrors;
 import dev.lockstep.sync.internal.server.Replies;
@@ -41,7 +42,16 @@ final class FunctionCopy {
         }
         for (Replies node : target.replies()) {
             // A target without functions is in the way only if the source has some.
-            makeEqual(node, libraries(wanted.isEmpty() ? node.askOrError(LIST) : node.ask(LIST)), wanted);
+            Map<String, ByteBuffer> present = libraries(wanted.isEmpty() ? node.askOrError(LIST) : node.ask(LIST));
+            if (target.own().isNamed()) {
+                present.keySet().retainAll(wanted.keySet()); // the others may belong to other copies
+                for (Map.Entry<String, ByteBuffer> library : wanted.entrySet()) {
+                    if (!library.getValue().equals(present.get(library.getKey()))) {
+                        SharedLibraries.admit(target, load(library.getValue()).bytes(3));
+                    }
+                }
+            }
+            makeEqual(node, present, wanted);
         }
     }
 

@@ -67,7 +67,11 @@ public record CopyRecord(
                     case SOURCE -> source = DeploymentIdentity.parse(value);
                     case BEGUN -> begun = true;
                     case FORMAT -> format = known(Integer.parseInt(value));
-                    default -> lanes.add(ShardRecord.parse(Integer.parseInt(field), value));
+                    default -> {
+                        if (!field.startsWith(CopyRegister.FIELD)) {
+                            lanes.add(ShardRecord.parse(Integer.parseInt(field), value));
+                        }
+                    }
                 }
             } catch (IllegalArgumentException e) {
                 throw new OperatorNeededException(

@@ -137,7 +137,9 @@ public final class KeyWalk {
     }
 
     private boolean isChosen(byte[] key, int database) {
-        return !(database == 0 && OwnKeys.has(ByteBuffer.wrap(key))) && scope.has(database, key);
+        // A copy that shares the target may be building a large value in any database.
+        return !((database == 0 || primaries.own().isNamed()) && OwnKeys.has(ByteBuffer.wrap(key)))
+                && scope.has(database, key);
     }
 
     private List<Integer> databases(TargetNode primary, Wanted wanted)

@@ -51,6 +51,7 @@ public final class LeaseKeeper implements AutoCloseable {
             throw new RetryLaterException("what was written there is gone again");
         }
         context.learnt(TargetFacts.ask(node, context.target().isSharded(), own));
+        context.ownership().register().forgetIfDropped(node);
         memory = TargetStore.memory(node, context.own());
     }
 

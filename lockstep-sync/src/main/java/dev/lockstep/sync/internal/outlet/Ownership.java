@@ -14,7 +14,8 @@ import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Lets only one process at a time copy to a target, by a lease in the target itself. Thread-safe.
+ * Lets only one process at a time make a copy into a target, by a lease in the target itself. Each named copy has its own.
+ * Thread-safe.
  *
  * <p>After a crash its successor takes over when the lease ends.
  */
@@ -28,7 +29,8 @@ public final class Ownership {
      * or the latest owner. An owner that was lost finds another name there, or a later epoch, and stops.
      *
      * If the epoch is gone too, the target was emptied. A former owner may then take the lease again; of two only one succeeds. But
-     * the deployment may also lead to another server than before, whose data must not be removed. So such a server must be empty. */
+     * the deployment may also lead to another server than before, whose data must not be removed. So such a server must be empty,
+     * unless a copy that shared the target has come back first. */
 
     private static final String NAME = "lockstep-sync-";
     private static final long LEASE_MILLIS = 10_000;
@@ -37,6 +39,7 @@ public final class Ownership {
     private final String owner;
     private final String run;
     private final OwnKeys own;
+    private final CopyRegister register;
     private volatile long epoch;
     private volatile String server = "";
     /** Why this process lost the target; null if it has not. */
@@ -46,15 +49,26 @@ public final class Ownership {
      * @param owner describes this process in messages
      * @param run a random id of this run
      */
-    public Ownership(String owner, String run, OwnKeys own) {
-        this.own = own;
+    public Ownership(String owner, String run, CopyRegister register) {
+        this.register = register;
+        this.own = register.own();
         this.owner = owner + " (run " + run + ")";
         this.run = run;
     }
 
+    public CopyRegister register() {
+        return register;
+    }
+
     /** The name of the connections that write. */
     String connectionName() {
-        return NAME + epoch + "-" + run;
+        return NAME + (own.isNamed() ? own.name() + ":" : "") + epoch + "-" + run;
+    }
+
+    private boolean isOfThisCopy(String connection) {
+        return own.isNamed()
+                ? connection.startsWith(NAME + own.name() + ":")
+                : connection.startsWith(NAME) && !connection.contains(":");
     }
 
     /**
@@ -69,8 +83,9 @@ public final class Ownership {
             String other = Replies.text(node.ask(CommandWords.of("GET", own.owner())));
             long now = Replies.number(node.ask(CommandWords.of("PTTL", own.owner())), 0);
             if (now > left || now > LEASE_MILLIS) {
-                throw new OperatorNeededException(
-                        "Another process copies to this target: " + other + ". Stop that one first");
+                throw new OperatorNeededException("Another process copies to this target"
+                        + (own.isNamed() ? " under the name '" + own.name() + "'" : "") + ": " + other
+                        + ". Stop that one first");
             }
             left = now;
             LockSupport.parkNanos(LOOK_AGAIN_NANOS);
@@ -86,6 +101,7 @@ public final class Ownership {
     void renew(Replies node) throws RetryLaterException, InterruptedException {
         String now = Replies.text(node.ask(CommandWords.of("GET", own.owner())));
         if (now == null && mayReturn(node)) {
+            register.confirm(node, true); // before any other key, so that a sibling recognises the server
             node.ask(CommandWords.of("SET", own.owner(), owner, "NX", "PX", Long.toString(LEASE_MILLIS)));
             now = Replies.text(node.ask(CommandWords.of("GET", own.owner())));
             if (owner.equals(now)) {
@@ -98,6 +114,7 @@ public final class Ownership {
             check();
         }
         node.ask(CommandWords.of("PEXPIRE", own.owner(), Long.toString(LEASE_MILLIS)));
+        register.confirm(node, false);
     }
 
     /**
@@ -112,7 +129,7 @@ public final class Ownership {
         }
         boolean empty = Keyspace.of(Replies.info(node.ask(CommandWords.of("INFO", "keyspace"))))
                 .isEmpty();
-        if (!empty && !serverRun(node).equals(server)) {
+        if (!empty && !serverRun(node).equals(server) && !register.findsSibling(node)) {
             lost = node + " does not know of this copy, and holds other data; expected the server that was copied"
                     + " to so far. If it is to be overwritten, start again";
             check();
@@ -131,7 +148,7 @@ public final class Ownership {
         for (String line : String.valueOf(list).split("\n", -1)) {
             String name = field(line, "name=");
             String id = field(line, "id=");
-            if (name != null && id != null && name.startsWith(NAME) && !name.equals(connectionName())) {
+            if (name != null && id != null && isOfThisCopy(name) && !name.equals(connectionName())) {
                 node.send(CommandWords.of("CLIENT", "KILL", "ID", id)); // it may be gone already
             }
         }

@@ -9,7 +9,9 @@ import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.KeyHashes;
 import dev.lockstep.sync.internal.key.KeyMap;
 import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.Libraries;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
+import dev.lockstep.sync.internal.outlet.SharedLibraries;
 import dev.lockstep.sync.internal.outlet.TargetRefusedException;
 import dev.lockstep.sync.internal.rdb.ModuleData;
 import dev.lockstep.sync.internal.spool.Generation;
@@ -21,6 +23,7 @@ import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.KeySlot;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.util.BitSet;
 import java.util.HashSet;
 import java.util.Set;
@@ -170,8 +173,10 @@ final class FullCopy {
                 session.sweep().allBut(present);
             }
         }
-        context.libraries()
-                .copied(session.lane(), seen.libraries, session.primaries().replies());
+        if (!context.own().isNamed()) {
+            context.libraries()
+                    .copied(session.lane(), seen.libraries, session.primaries().replies());
+        }
         // A replica's stream does not say which database is selected where it begins; its snapshot does.
         int database = (int) Math.max(0, copy.facts().number("repl-stream-db", 0));
         memory.writeSafely(record.copiedTo(0)
@@ -225,8 +230,11 @@ final class FullCopy {
         }
 
         @Override
-        public void library(@Nullable String name) {
-            libraries.add(name);
+        public void library(byte @Nullable [] code) throws RetryLaterException, InterruptedException {
+            libraries.add(code == null ? null : Libraries.name(new String(code, StandardCharsets.UTF_8)));
+            if (code != null) {
+                SharedLibraries.admit(session.primaries(), code);
+            }
         }
 
         @Override

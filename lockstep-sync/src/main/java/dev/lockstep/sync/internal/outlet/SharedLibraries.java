@@ -1,0 +1,78 @@
+package dev.lockstep.sync.internal.outlet;
+
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.server.Replies;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.trouble.DivergenceException;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import java.util.Arrays;
+import java.util.concurrent.CompletableFuture;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
+/** Keeps a named copy from replacing or removing the function libraries of the others in its target. */
+public final class SharedLibraries {
+    /* The owner of slot 0 decides: of two copies that load the same name there without REPLACE, only one succeeds. That one notes
+     * the name, and may change the code later. No copy removes a library, since another source may have it too. */
+
+    private static final Pattern EXISTS = Pattern.compile("Library '(.+)' already exists");
+
+    private SharedLibraries() {}
+
+    /**
+     * Must precede the loading of a library with REPLACE. Does nothing for a copy without a name.
+     *
+     * @throws OperatorNeededException if the target has other code under that name, which this copy has not brought
+     */
+    public static void admit(TargetNodes target, byte[] code) throws RetryLaterException, InterruptedException {
+        if (!target.own().isNamed()) {
+            return;
+        }
+        Replies node = target.records().replies();
+        String notes = target.own().checkpoints(0);
+        CommandWords load = CommandWords.of(ascii("FUNCTION"), ascii("LOAD"), code);
+        Reply told = node.askOrError(load);
+        Matcher exists = EXISTS.matcher(told instanceof Reply.Failure failure ? failure.text() : "");
+        if (!exists.find()) {
+            String name = Replies.text(node.await(CompletableFuture.completedFuture(told), load));
+            node.ask(CommandWords.of("HSET", notes, "library:" + name, "1"));
+            return;
+        }
+        String name = exists.group(1);
+        if (Replies.bytes(node.ask(CommandWords.of("HGET", notes, "library:" + name))) == null
+                && Replies.elements(node.ask(CommandWords.of("FUNCTION", "LIST", "LIBRARYNAME", name, "WITHCODE")))
+                        .stream()
+                        .flatMap(library -> Replies.elements(library).stream())
+                        .noneMatch(fact -> Arrays.equals(Replies.bytes(fact), code))) {
+            throw new OperatorNeededException(
+                    "The target has a function library '" + name + "' with other code than the"
+                            + " source's, and the copy '" + target.own().name()
+                            + "' has not brought it. Give both the same code, or"
+                            + " run FUNCTION DELETE at the target if nobody needs it there, and start again");
+        }
+    }
+
+    /**
+     * Whether a FUNCTION command of the stream is to be sent.
+     *
+     * @throws DivergenceException if only a snapshot shows which libraries the command changes
+     */
+    public static boolean passes(TargetNodes target, CommandWords command)
+            throws RetryLaterException, InterruptedException {
+        if (!target.own().isNamed()) {
+            return true;
+        }
+        if (command.is(1, "RESTORE")) {
+            throw new DivergenceException(
+                    "the source ran FUNCTION RESTORE, and the target has libraries of other copies");
+        }
+        if (!command.is(1, "LOAD")) {
+            return false;
+        }
+        admit(target, command.bytes(command.count() - 1));
+        return true;
+    }
+}
