@@ -144,7 +144,8 @@ class KeywiseLimitsIT {
                 run(source, "SET key:1 new", "SELECT 1", "MSET a 1 b 1");
                 assertEqual(sync, source, target, 2);
                 assertThat(source.primary().calls("dump") - dumps).as("reads").isLessThan(200);
-                assertThat(sync.progress().isInStep()).isTrue();
+                // Not isInStep: the name of the scratch key may wait at any moment.
+                assertThat(sync.progress().lanes().get(0).phase()).isEqualTo(SyncProgress.Phase.LIVE);
 
                 // A key that was written again does not show that its database was spared.
                 run(source, "SELECT 1", "MULTI", "FLUSHDB", "SET a 1", "EXEC");
