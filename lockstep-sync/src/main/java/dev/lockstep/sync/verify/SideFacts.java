@@ -2,6 +2,7 @@ package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.key.KeyText;
+import dev.lockstep.sync.internal.server.CommandStats;
 import dev.lockstep.topology.internal.InfoText;
 import dev.lockstep.topology.internal.KeySlot;
 import dev.lockstep.topology.internal.Keyspace;
@@ -26,8 +27,6 @@ final class SideFacts {
 
     private static final Pattern MOVING = Pattern.compile("\\[(\\d+)-[<>]-");
 
-    private static final Pattern CALLS = Pattern.compile("cmdstat_(\\w+):calls=(\\d+)");
-
     private final Side side;
 
     SideFacts(Side side) {
@@ -47,12 +46,9 @@ final class SideFacts {
     Map<String, Long> calls(Set<String> commands) throws InterruptedException {
         Map<String, Long> calls = new TreeMap<>();
         for (String text : askAll("INFO", "commandstats")) {
-            for (Matcher line = CALLS.matcher(text); line.find(); ) {
-                if (commands.contains(line.group(1))) {
-                    calls.merge(line.group(1), Long.parseLong(line.group(2)), Long::sum);
-                }
-            }
+            CommandStats.calls(text).forEach((name, count) -> calls.merge(name, count, Long::sum));
         }
+        calls.keySet().retainAll(commands);
         return calls;
     }
 

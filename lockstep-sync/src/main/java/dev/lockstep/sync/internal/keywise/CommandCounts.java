@@ -1,14 +1,12 @@
 package dev.lockstep.sync.internal.keywise;
 
 import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.server.CommandStats;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
-import java.util.HashMap;
 import java.util.HashSet;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
-import java.util.regex.Pattern;
 
 /**
  * How often a server has run each command, also within scripts. That shows the changes of which no feed tells. Immutable.
@@ -18,8 +16,6 @@ import java.util.regex.Pattern;
 record CommandCounts(Map<String, Long> calls) {
 
     static final CommandWords QUESTION = CommandWords.of("INFO", "commandstats");
-
-    private static final Pattern LINE = Pattern.compile("(?m)^cmdstat_([^:\\r\\n]+):calls=(\\d{1,18})");
 
     /** Any other command of streams, also one of a later release, may change a group without a word. */
     private static final Set<String> HARMLESS_TO_GROUPS =
@@ -39,11 +35,7 @@ record CommandCounts(Map<String, Long> calls) {
     }
 
     static CommandCounts of(Reply info) {
-        Map<String, Long> calls = new HashMap<>();
-        LINE.matcher(Replies.info(info).text())
-                .results()
-                .forEach(line -> calls.put(line.group(1).toLowerCase(Locale.ROOT), Long.valueOf(line.group(2))));
-        return new CommandCounts(calls);
+        return new CommandCounts(CommandStats.calls(Replies.info(info).text()));
     }
 
     boolean areKnown() {

@@ -1,0 +1,23 @@
+package dev.lockstep.sync.internal.server;
+
+import java.util.HashMap;
+import java.util.Locale;
+import java.util.Map;
+import java.util.regex.Pattern;
+
+/** Reads the text of {@code INFO commandstats}. */
+public final class CommandStats {
+
+    private static final Pattern LINE = Pattern.compile("(?m)^cmdstat_([^:\\r\\n]+):calls=(\\d{1,18})");
+
+    private CommandStats() {}
+
+    /** How often the server has run each command, by names such as {@code xack} or {@code xgroup|create}. */
+    public static Map<String, Long> calls(String info) {
+        Map<String, Long> calls = new HashMap<>();
+        LINE.matcher(info)
+                .results()
+                .forEach(line -> calls.put(line.group(1).toLowerCase(Locale.ROOT), Long.valueOf(line.group(2))));
+        return calls;
+    }
+}
