@@ -132,10 +132,7 @@ final class KeywiseGuard {
         }
         if (new Sweep(target, source.slotsOf(primary), context.selection()).findsSome()) {
             setup.progress().sourceIsEmpty(primary.shard());
-            throw new RetryLaterException(
-                    "the source holds no key, but the target does: nothing is removed, and this waits until"
-                            + " the source has one. Did you swap source and target? To have the target emptied, start"
-                            + " with --existing replace");
+            throw RetryLaterException.emptySource();
         }
     }
 

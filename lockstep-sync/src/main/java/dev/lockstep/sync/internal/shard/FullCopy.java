@@ -131,10 +131,7 @@ final class FullCopy {
             throw new RetryLaterException("the source was empty, and has keys now, which are asked for");
         }
         session.progress().sourceIsEmpty();
-        throw new RetryLaterException(
-                "the source holds no key, but the target does: nothing is removed, and this waits until"
-                        + " the source has one. Did you swap source and target? To have the target emptied, start"
-                        + " with --existing replace");
+        throw RetryLaterException.emptySource();
     }
 
     /**

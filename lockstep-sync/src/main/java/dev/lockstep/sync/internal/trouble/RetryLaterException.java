@@ -26,6 +26,14 @@ public final class RetryLaterException extends Exception {
         return unanswered;
     }
 
+    /** Reports that the copy waits, because it would empty the target. */
+    public static RetryLaterException emptySource() {
+        return new RetryLaterException(
+                "the source holds no key, but the target does: nothing is removed, and this waits until"
+                        + " the source has one. Did you swap source and target? To have the target emptied, start"
+                        + " with --existing replace");
+    }
+
     /** Reports the failure of a future. */
     public static RetryLaterException of(ExecutionException failure) {
         Throwable cause = failure.getCause();
