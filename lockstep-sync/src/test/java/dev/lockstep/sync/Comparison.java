@@ -44,12 +44,16 @@ final class Comparison implements AutoCloseable {
     /** What only servers from 7.0 on report about a stream. */
     private static final Set<String> SINCE_7 =
             Set.of("max-deleted-entry-id", "entries-added", "recorded-first-entry-id");
+    /** What only Redis 8.6 and later report about a stream. */
+    private static final Set<String> SINCE_8_6 =
+            Set.of("idmp-duration", "idmp-maxsize", "pids-tracked", "iids-tracked", "iids-added", "iids-duplicates");
 
     private final List<Runnable> clients = new ArrayList<>();
     private final LocalDeployment one;
     private final LocalDeployment other;
     private final boolean fieldTtls;
     private final boolean bothFrom7;
+    private final boolean bothFrom86;
     private long keys;
 
     Comparison(LocalDeployment one, LocalDeployment other) {
@@ -57,6 +61,7 @@ final class Comparison implements AutoCloseable {
         this.other = other;
         this.fieldTtls = hasFieldTtls(one) && hasFieldTtls(other);
         this.bothFrom7 = Releases.knows(one, "PEXPIRETIME") && Releases.knows(other, "PEXPIRETIME");
+        this.bothFrom86 = Releases.knows(one, "XCFGSET") && Releases.knows(other, "XCFGSET");
     }
 
     private static boolean hasFieldTtls(LocalDeployment of) {
@@ -305,7 +310,9 @@ final class Comparison implements AutoCloseable {
             List<String> texts = new ArrayList<>();
             for (int i = 0; i < elements.size(); i++) {
                 String element = text(elements.get(i));
-                if (NOT_DATA.contains(element) || (!bothFrom7 && SINCE_7.contains(element))) {
+                if (NOT_DATA.contains(element)
+                        || (!bothFrom7 && SINCE_7.contains(element))
+                        || (!bothFrom86 && SINCE_8_6.contains(element))) {
                     i++;
                 } else {
                     texts.add(element);
