@@ -23,6 +23,8 @@ final class ReplicaHandshake {
     private static final CommandWords VERSION = CommandWords.of("REPLCONF", "version", "9.0.0");
     /** The first version with path hashes. A server that has one could write no snapshot for an older replica. */
     private static final CommandWords WITH_PATH_HASHES = CommandWords.of("REPLCONF", "version", "9.2.0");
+    /** The same for sets whose members expire. */
+    private static final CommandWords WITH_MEMBER_TIMES = CommandWords.of("REPLCONF", "version", "10.0.0");
 
     private ReplicaHandshake() {}
 
@@ -31,10 +33,11 @@ final class ReplicaHandshake {
         if (!version.lookingAt() || Integer.parseInt(version.group(1)) < FIRST_THAT_CHOOSES) {
             return List.of(WITHOUT_LENGTH);
         }
-        boolean hasPathHashes =
-                Integer.parseInt(version.group(1)) > FIRST_THAT_CHOOSES || Integer.parseInt(version.group(2)) >= 2;
+        CommandWords told = Integer.parseInt(version.group(1)) > FIRST_THAT_CHOOSES
+                ? WITH_MEMBER_TIMES
+                : Integer.parseInt(version.group(2)) >= 2 ? WITH_PATH_HASHES : VERSION;
         return "cluster".equals(info.field("server_mode")) || "cluster".equals(info.field("redis_mode"))
                 ? List.of(WITH_LENGTH)
-                : List.of(WITHOUT_LENGTH, hasPathHashes ? WITH_PATH_HASHES : VERSION);
+                : List.of(WITHOUT_LENGTH, told);
     }
 }

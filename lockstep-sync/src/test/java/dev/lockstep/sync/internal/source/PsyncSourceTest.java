@@ -89,7 +89,7 @@ class PsyncSourceTest {
         assertThat(greeting("valkey_version:9.1.2\r\nserver_mode:standalone\r\n"))
                 .isEqualTo("[REPLCONF capa eof capa psync2, REPLCONF version 9.0.0]");
         assertThat(greeting("valkey_version:9.2.0\r\n")).endsWith("REPLCONF version 9.2.0]");
-        assertThat(greeting("valkey_version:10.0.0\r\n")).endsWith("REPLCONF version 9.2.0]");
+        assertThat(greeting("valkey_version:10.0.0\r\n")).endsWith("REPLCONF version 10.0.0]");
         assertThat(greeting("valkey_version:10.0.0\r\nserver_mode:cluster\r\n")).isEqualTo("[REPLCONF capa psync2]");
     }
 
