@@ -96,6 +96,7 @@ final class NeededRights {
             PHDEL k p f
             PHDELPREFIX k p
             PHMSET k p FIELDS 1 f v
+            PHPATHDEL k p WITHSUBPATHS
             PHSET k p FIELDS 1 f v
             PSETEX k 5 v
             RENAME k l

@@ -7,6 +7,7 @@ import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.rdb.Conversion;
 import dev.lockstep.sync.internal.rdb.DumpPayload;
 import dev.lockstep.sync.internal.rdb.Gap;
 import dev.lockstep.sync.internal.rdb.Loss;
@@ -129,6 +130,9 @@ final class ValueSurvey {
             List<byte[]> suspects = new ArrayList<>();
             for (int i = 0; i < names.size(); i++) {
                 String type = String.valueOf(Replies.text(types.get(i)));
+                if (!passesByType(DatabaseKey.of(database, names.get(i)), type)) {
+                    continue;
+                }
                 // The name of a module's type has nine characters. Such a value may hide its size, and is never
                 // rewritten.
                 if (doubted.getOrDefault(type, gap.types() && type.length() != MODULE_TYPE_LENGTH)) {
@@ -175,11 +179,26 @@ final class ValueSurvey {
                             .forEach(warning -> warned.putIfAbsent(warning, key));
                 }
             } catch (OperatorNeededException e) {
-                if (refused++ < NAMED) {
-                    String why = String.valueOf(e.getMessage()).replaceFirst("\\.$", "");
-                    named.add(new Finding(Weight.FAILS, "The " + key + " cannot be copied: " + why, ""));
-                }
+                refuse(key, e);
             }
+        }
+    }
+
+    /** It needs no DUMP, so the value may have any size. */
+    private boolean passesByType(DatabaseKey key, String type) {
+        try {
+            Conversion.requireType(type, target);
+            return true;
+        } catch (OperatorNeededException e) {
+            refuse(key, e);
+            return false;
+        }
+    }
+
+    private void refuse(DatabaseKey key, OperatorNeededException e) {
+        if (refused++ < NAMED) {
+            String why = String.valueOf(e.getMessage()).replaceFirst("\\.$", "");
+            named.add(new Finding(Weight.FAILS, "The " + key + " cannot be copied: " + why, ""));
         }
     }
 

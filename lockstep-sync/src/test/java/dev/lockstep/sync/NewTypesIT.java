@@ -4,18 +4,15 @@ import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
-import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.sync.internal.rdb.MadeSnapshots;
 import dev.lockstep.topology.Deployment;
-import java.io.IOException;
-import java.io.InputStream;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.util.Base64;
 import java.util.List;
-import java.util.Objects;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
@@ -132,46 +129,33 @@ class NewTypesIT {
         refused("VCS\1\0\0\0\0\0", new byte[0], settings -> settings, "packed file of Valkey");
     }
 
-    @Test
-    void theRecordedSnapshotOfRedis88IsCopied() throws Exception {
-        assumeFalse(Releases.knows(target, "XNACK"), "The target knows it all");
-        byte[] keys = recorded();
-        UnaryOperator<SyncSettings> without = settings -> settings.exclude("ar", "ints", "v");
-        if (!Releases.knows(target, "FUNCTION")) {
-            refused("REDIS0014", keys, without, "function libraries", "FUNCTION DELETE");
-        }
-        assumeTrue(Releases.knows(target, "FUNCTION"));
-        refused("REDIS0014", keys, settings -> settings.lose("field-expiry", "released-entries"), "an array (type 28)");
-        refused(
-                "REDIS0014",
-                keys,
-                settings -> without.apply(settings).lose("field-expiry"),
-                "key 'x'",
-                "--lose released-entries");
-        copy("REDIS0014", keys, settings -> without.apply(settings).lose("field-expiry", "released-entries"));
-        assertThat(ask("MGET s n far")).isEqualTo("[plain, 10, x]");
-        assertThat(ask("LRANGE l 0 -1")).isEqualTo("[a, b, c]");
-        assertThat(ask("ZRANGE z 0 -1 WITHSCORES")).isEqualTo("[a, 1, b, 2]");
-        assertThat(ask("HMGET h a b c")).isEqualTo("[1, 2, 3]");
-        assertThat(ask("XPENDING x g")).isEqualTo("[2, 1-1, 1-2, [[c1, 1], [lockstep-released, 1]]]");
-        assertThat(ask("XAUTOCLAIM x g heir 1000000000000 - JUSTID")).startsWith("[0-0, [1-1]");
-        assertThat(ask("FCALL f 0")).isEqualTo("1");
-        if (Releases.knows(target, "HPEXPIRETIME")) {
-            assertThat(ask("HPEXPIRETIME h FIELDS 2 a b")).isEqualTo("[" + MadeSnapshots.LATER + ", -1]");
-        }
-        assertThat(warnings)
-                .filteredOn(text -> text.contains("--lose"))
-                .hasSize(Releases.knows(target, "HPEXPIRETIME") ? 1 : 2);
+    @ParameterizedTest
+    @CsvSource({"VALKEY081, 242, a command within the snapshot", "REDIS0017, 36, type byte 36"})
+    void aByteThatHidesItsLengthIsNamed(String magic, int code, String what) {
+        refused(magic, new byte[] {(byte) code, 1, 'k', 0}, settings -> settings, what);
     }
 
-    /** From behind the magic to before the end and its checksum. */
-    private static byte[] recorded() throws IOException {
-        try (InputStream in = Objects.requireNonNull(NewTypesIT.class.getResourceAsStream("/redis-8.8.psync"))) {
-            String link = new String(in.readAllBytes(), ISO_8859_1);
-            int mark = link.indexOf("$EOF:") + "$EOF:".length();
-            int from = link.indexOf("REDIS0014") + "REDIS0014".length();
-            int end = link.indexOf(link.substring(mark, mark + 40), from);
-            return link.substring(from, end - 1 - Long.BYTES).getBytes(ISO_8859_1);
-        }
+    @Test
+    void aStreamOfRedis86IsCopied() throws Exception {
+        copy("REDIS0013", key(StreamsIT.OF_8_6), settings -> settings);
+        assertThat(ask("XRANGE k - +")).isEqualTo("[[1-1, [f, v]], [1-2, [f, w]]]");
+        assertThat(ask("XPENDING k g")).isEqualTo("[1, 1-1, 1-1, [[c, 1]]]");
+        assertThat(warnings).isEmpty();
+    }
+
+    @Test
+    void aStreamLosesItsDuplicateIdsOnlyIfThatIsAllowed() throws Exception {
+        assumeFalse(Releases.knows(target, "XCFGSET"), "The target keeps them");
+        byte[] stream = key(StreamsIT.WITH_IDMP);
+        refused("REDIS0014", stream, settings -> settings, "key 'k'", "--lose duplicate-ids");
+        copy("REDIS0014", stream, settings -> settings.lose("duplicate-ids"));
+        assertThat(ask("XLEN k")).isEqualTo("3");
+        assertThat(warnings).singleElement().asString().contains("--lose duplicate-ids");
+    }
+
+    /** A snapshot has the key k between the type and the value of a payload, and lacks its footer. */
+    private static byte[] key(String dumped) {
+        String payload = new String(Base64.getDecoder().decode(dumped), ISO_8859_1);
+        return (payload.charAt(0) + "\1k" + payload.substring(1, payload.length() - 10)).getBytes(ISO_8859_1);
     }
 }

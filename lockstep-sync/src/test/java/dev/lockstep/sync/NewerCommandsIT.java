@@ -15,10 +15,13 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.awaitility.Awaitility;
+import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** The commands of the newest releases in a stream. Those that the server lacks are put into its link in place of a message. */
 @Tag("long")
@@ -32,45 +35,8 @@ class NewerCommandsIT {
 
     private final List<String> warnings = new CopyOnWriteArrayList<>();
 
-    private static String resp(String... words) {
-        StringBuilder text = new StringBuilder("*" + words.length + "\r\n");
-        for (String word : words) {
-            text.append('$').append(word.length()).append("\r\n").append(word).append("\r\n");
-        }
-        return text.toString();
-    }
-
-    /** A PUBLISH that is as long as the command, so that the offsets stay those of the source. */
-    private static String[] carrier(List<String> made, int number) {
-        int length = resp(made.get(number).split(" ", -1)).length();
-        for (String channel : List.of("" + number, number + "-")) {
-            for (int pad = 0; pad < length; pad++) {
-                String[] words = {"PUBLISH", channel, "x".repeat(pad)};
-                if (resp(words).length() == length) {
-                    return words;
-                }
-            }
-        }
-        throw new IllegalArgumentException(made.get(number) + " is shorter than any PUBLISH");
-    }
-
-    private static Between link(LocalDeployment source, List<String> made) throws IOException {
-        return new Between(source.primary().port(), () -> Between.AS_IT_IS, () -> {
-            Between.Change all = Between.AS_IT_IS;
-            for (int i = 0; i < made.size(); i++) {
-                all = Between.both(
-                        all,
-                        Between.exchange(
-                                resp(carrier(made, i)), resp(made.get(i).split(" ", -1))));
-            }
-            return all;
-        });
-    }
-
-    private static void send(LocalDeployment source, List<String> made) {
-        for (int i = 0; i < made.size(); i++) {
-            source.primary().command(carrier(made, i));
-        }
+    private static Between link(LocalDeployment source, PlayedLink made) throws IOException {
+        return new Between(source.primary().port(), () -> Between.AS_IT_IS, made::change);
     }
 
     private static void run(LocalServer server, String commands) {
@@ -102,14 +68,16 @@ class NewerCommandsIT {
 
     @Test
     void anOlderTargetGetsWhatItCanHoldOfMadeCommands() throws Exception {
-        List<String> made = List.of(
+        PlayedLink made = PlayedLink.made(List.of(
                 "BITCONVERT bitmap",
                 "BITROAROP AND both bitmap other",
                 "BLESS SET bitmap NO-EVICT",
                 "SADDEX set MEMBERS 2 a b MNX",
                 "SPERSIST set MEMBERS 1 a",
+                // What HIMPORT SET sends: a hash with its template (type 31, form 15), and no checksum.
+                "RESTORE imported 0 \37\1\1\1f\1v\17" + "\0".repeat(9) + " REPLACE",
                 "LMOVEM list to LEFT LEFT COUNT 2 OBO",
-                "ZMOVEMEMBER sorted to:sorted MEMBERS 1 m");
+                "ZMOVEMEMBER sorted to:sorted MEMBERS 1 m"));
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone().start();
                 Between link = link(source, made)) {
@@ -118,8 +86,9 @@ class NewerCommandsIT {
             try (Sync sync = Copies.inStep(copy(link.port(), target), BOUND)) {
                 // The target as it would be before the two moves.
                 run(target.primary(), "RENAME to list\nRENAME to:sorted sorted");
-                send(source, made);
+                made.sendCommands(source.primary());
                 awaitEnd(source, target);
+                assertThat(target.primary().command("HGET", "imported", "f")).isEqualTo("v");
                 Awaitility.await()
                         .atMost(BOUND)
                         .until(() -> target.primary()
@@ -138,7 +107,8 @@ class NewerCommandsIT {
 
     @Test
     void theCopyStopsAtEachLossAndContinuesWithItsOption() throws Exception {
-        List<String> made = List.of("SADDEX set PXAT 99999999999999 MEMBERS 1 a", "PHSET paths p FIELDS 1 f v");
+        PlayedLink made =
+                PlayedLink.made(List.of("SADDEX set PXAT 99999999999999 MEMBERS 1 a", "PHSET paths p FIELDS 1 f v"));
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone().start();
                 Between link = link(source, made)) {
@@ -146,7 +116,7 @@ class NewerCommandsIT {
             run(source.primary(), "SET paths:old 1");
             try (Sync sync = Copies.inStep(copy(link.port(), target), BOUND)) {
                 run(source.primary(), "INCR count");
-                send(source, made);
+                made.sendCommands(source.primary());
                 run(source.primary(), "INCR count\nSET paths:old 2");
                 assertStops(sync, "key 'set'", "a set", "--lose member-expiry");
             }
@@ -170,6 +140,40 @@ class NewerCommandsIT {
             assertThat(warnings).anyMatch(warning -> warning.contains("key 'paths:old'"));
             assertThat(Copies.fullCopies(source.primaries())).isEqualTo("sync_full:1");
             assertThatThrownBy(() -> copy(link.port(), target).start()).hasMessageContaining("exclude=paths*");
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '>', textBlock = """
+            SPEXPIREAT k 4102444800000 MEMBERS 1 a > a set        > member-expiry    > SPEXPIREAT
+            XADD k IDMP p i 1-1 f v                > a stream     > duplicate-ids    > XCFGSET
+            XNACK k g FAIL IDS 1 1-1               > a stream     > released-entries > XNACK
+            VADD k VALUES 2 1 2 e                  > a vector set >                  > VADD
+            PHPATHDEL k p                          > a path hash  >                  > PHSET
+            """)
+    void aCommandThatTheTargetCannotFollowIsPassedWithTheOptionThatItNames(
+            String command, String type, @Nullable String loss, String needs) throws Exception {
+        PlayedLink made = PlayedLink.made(List.of(command));
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start();
+                Between link = link(source, made)) {
+            assumeFalse(Releases.knows(target, needs));
+            SyncSettings settings = copy(link.port(), target);
+            run(source.primary(), "INCR count");
+            try (Sync sync = Copies.inStep(settings, BOUND)) {
+                run(source.primary(), "INCR count");
+                made.sendCommands(source.primary());
+                run(source.primary(), "INCR count");
+                assertStops(sync, "key 'k'", type, loss == null ? "--exclude" : "--lose " + loss);
+            }
+            assertThat(target.primary().command("GET", "count")).isEqualTo("2");
+            try (Sync sync = (loss == null ? settings.exclude("k") : settings.lose(loss)).start()) {
+                awaitEnd(source, target);
+                Copies.awaitInStep(sync, BOUND);
+            }
+            assertThat(target.primary().command("GET", "count")).isEqualTo("3");
+            assertThat(target.primary().command("EXISTS", "k")).isEqualTo(command.startsWith("XADD") ? 1L : 0L);
+            assertThat(Copies.fullCopies(source.primaries())).isEqualTo("sync_full:1");
         }
     }
 

@@ -24,6 +24,7 @@ import java.util.ArrayList;
 import java.util.Base64;
 import java.util.EnumSet;
 import java.util.List;
+import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -46,22 +47,23 @@ class StreamsIT {
     private static final String NEWER = "lockstep.newer-server-bin";
 
     /** Two entries, a group whose consumer c has the first pending, and a group that has read nothing. */
-    private static final String OF_8_6 =
+    static final String OF_8_6 =
             "GgEQAAAAAAAAAAEAAAAAAAAAASgoAAAADwACAQABAQGBZgIAAQIBAAEAAYF2AgQBAgEAAQEBgXcCBAH/AgECAQEAAAICAWcBAQEBAAAAAAAAAAEAAAAAAAAAAfdSQK+iAQAAAQEBY/dSQK+iAQAA91JAr6IBAAABAAAAAAAAAAEAAAAAAAAAAQFoAQKB//////////8AAEBkQGQAAAANADMNAsX7JGCs";
 
     private static final String OF_8_8 =
             "GwEQAAAAAAAAAAEAAAAAAAAAASgoAAAADwACAQABAQGBZgIAAQIBAAEAAYF2AgQBAgEAAQEBgXcCBAH/AgECAQEAAAICAWcBAQEBAAAAAAAAAAEAAAAAAAAAAdhMQK+iAQAAAQEBY9hMQK+iAQAA2ExAr6IBAAABAAAAAAAAAAEAAAAAAAAAAQABaAECgf//////////AAAAQGRAZAAAAA4AFbVi/T5Td6I=";
-    private static final String WITH_IDMP =
+    static final String WITH_IDMP =
             "GwEQAAAAAAAAAAEAAAAAAAAAATw8AAAAFAADAQABAQGBZgIAAQIBAAEAAYF2AgQBAgEAAQEBgXcCBAECAfT5TUCvogEAAAnf/wKBeAIEAf8DgQAAAaKvQE36AAEBAAADAgFnAQEBAQAAAAAAAAABAAAAAAAAAAFXTUCvogEAAAEBAWNXTUCvogEAAFdNQK+iAQAAAQAAAAAAAAABAAAAAAAAAAEAAWgBAoH//////////wAAAEBkQGQBAXABAW2BAAABoq9ATfoAAQAOADBMpJAJDYJw";
     private static final String GIVEN_BACK =
             "GwEQAAAAAAAAAAEAAAAAAAAAASgoAAAADwACAQABAQGBZgIAAQIBAAEAAYF2AgQBAgEAAQEBgXcCBAH/AgECAQEAAAICAWcBAQEBAAAAAAAAAAEAAAAAAAAAAQAAAAAAAAAAAQEBY+RNQK+iAQAA5E1Ar6IBAAAAAQAAAAAAAAABAAAAAAAAAAEBaAECgf//////////AAAAQGRAZAAAAA4ASfqBvnQUyRE=";
 
     private static byte[] cut(String payload, RdbFormat target) {
-        return DumpPayload.forTarget(Base64.getDecoder().decode(payload), target);
+        return DumpPayload.forTarget(Base64.getDecoder().decode(payload), target, Set.of(), warning -> {});
     }
 
     private static byte[] lossy(String payload, RdbFormat target) {
-        return DumpPayload.forTarget(Base64.getDecoder().decode(payload), target, EnumSet.allOf(Loss.class));
+        return DumpPayload.forTarget(
+                Base64.getDecoder().decode(payload), target, EnumSet.allOf(Loss.class), warning -> {});
     }
 
     @Test
@@ -230,13 +232,18 @@ class StreamsIT {
                     .close();
             String[] read = {"ARMGET", "a", "0", "1", "2", "100000"};
             assertThat(same.primary().command(read)).isEqualTo(source.primary().command(read));
+            run(source, "ARSET a-large-one 0 " + "x".repeat(2 << 20));
             assertThat(Copies.slow(source, older, spool).preflight().obstacles().toString())
                     .contains(
-                            "key 'a'", "an array (type 28)", "key 's'", "--lose released-entries --lose duplicate-ids");
+                            "key 'a'",
+                            "key 'a-large-one'",
+                            "an array (type 28)",
+                            "key 's'",
+                            "--lose released-entries --lose duplicate-ids");
             List<String> warnings = new ArrayList<>();
             Copies.inStep(
                             Copies.slow(source, older, spool)
-                                    .exclude("a")
+                                    .exclude("a*")
                                     .lose("released-entries", "duplicate-ids")
                                     .listener(Releases.collecting(warnings)),
                             BOUND)
@@ -244,7 +251,7 @@ class StreamsIT {
             assertThat(older.primary().command("XPENDING", "s", "g"))
                     .hasToString("[1, 1-1, 1-1, [[lockstep-released, 1]]]");
             assertThat(warnings).filteredOn(text -> text.contains("--lose")).hasSize(2);
-            run(source, "DEL a");
+            run(source, "DEL a a-large-one");
             assertThat(verify(source, older).verdict()).isEqualTo(VerifyResult.Verdict.EQUAL);
             run(source, "XCLAIM s g c 0 1-1");
             assertThat(verify(source, older).verdict()).isEqualTo(VerifyResult.Verdict.DIFFERENT);

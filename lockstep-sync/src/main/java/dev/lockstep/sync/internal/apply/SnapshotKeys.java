@@ -24,6 +24,10 @@ import java.util.function.BiPredicate;
 /** Reads the keys of a snapshot from its beginning, without copying them. */
 public final class SnapshotKeys {
 
+    private static final String NO_VECTOR_SETS =
+            "it is a vector set, and the target lacks that type or reads only its older form."
+                    + " Leave the key out with --exclude, or choose another target.";
+
     private final SnapshotBytes snapshot;
 
     public SnapshotKeys(SnapshotBytes snapshot) {
@@ -71,10 +75,12 @@ public final class SnapshotKeys {
     /**
      * Fails at the first value that the target cannot hold. Waits for the whole snapshot, unless its form has no such value.
      *
+     * @param vectorSets whether the target reads those of a newer release
      * @param copied whether a key of a database is to be copied
      * @throws OperatorNeededException names the key
      */
-    public void requireAllCross(RdbFormat target, Set<Loss> allowed, BiPredicate<Integer, byte[]> copied)
+    public void requireAllCross(
+            RdbFormat target, boolean vectorSets, Set<Loss> allowed, BiPredicate<Integer, byte[]> copied)
             throws IOException, InterruptedException, RetryLaterException {
         RdbSplitter keys = walk();
         RdbSplitter.Item item = keys.next();
@@ -83,13 +89,17 @@ public final class SnapshotKeys {
         }
         for (; item != RdbSplitter.Item.END; item = keys.next()) {
             RestoreStamp stamp = RestoreStamp.of(keys.value().type(), target);
-            if (!keys.value().mayBeRefused(stamp)) {
+            boolean unreadable = !vectorSets && "vectorset".equals(keys.value().moduleType());
+            if (!unreadable && !keys.value().mayBeRefused(stamp)) {
                 continue;
             }
             if (item == RdbSplitter.Item.FUNCTION) {
                 throw DumpPayload.librariesRefused(stamp);
             }
             if (!isOwn(keys.db(), keys.key()) && copied.test(keys.db(), copy(keys.key()))) {
+                if (unreadable) {
+                    throw named(keys.db(), copy(keys.key()), new OperatorNeededException(NO_VECTOR_SETS));
+                }
                 conversion(keys, target, allowed);
             }
         }
@@ -117,15 +127,21 @@ public final class SnapshotKeys {
         return Arrays.copyOfRange(key.data(), key.from(), key.from() + key.length());
     }
 
-    /** The key whose value begins at a place, as text for the user. */
-    public String nameAt(long place) throws IOException, InterruptedException {
+    /** The target's refusal of the value that begins at a place, with its key. */
+    public String refusalAt(long place, String refusal) throws IOException, InterruptedException {
         RdbSplitter keys = walk();
         while (keys.next() != RdbSplitter.Item.END) {
             if (keys.value().from() == place) {
-                return "key '" + shown(keys.key()) + "' (database " + keys.db() + ")";
+                String named = "key '" + shown(keys.key()) + "' (database " + keys.db() + "): " + refusal;
+                String type = keys.value().moduleType();
+                // That is all that a server says about a module that it lacks.
+                return type == null || !refusal.contains("Bad data format")
+                        ? named
+                        : named + ". The value has the type '" + type + "' of a module. Load that module at the"
+                                + " target, in the source's version, or leave the key out with --exclude.";
             }
         }
-        return "what stands at byte " + place;
+        return "what stands at byte " + place + ": " + refusal;
     }
 
     static String shown(RdbString key) {

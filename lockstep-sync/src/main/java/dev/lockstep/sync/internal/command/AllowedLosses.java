@@ -16,7 +16,7 @@ public final class AllowedLosses {
     private final Consumer<String> leftOut;
     private final Set<Loss> unwarned = EnumSet.noneOf(Loss.class);
 
-    /** @param leftOut receives the warnings */
+    /** @param leftOut receives the warnings; those about payloads each time */
     public AllowedLosses(Set<Loss> allowed, Consumer<String> leftOut) {
         this.allowed = Set.copyOf(allowed);
         this.leftOut = leftOut;
@@ -26,7 +26,7 @@ public final class AllowedLosses {
     /** Whether the loss is allowed. If so, it counts as having happened. */
     boolean accept(Loss loss) {
         if (unwarned.remove(loss)) {
-            leftOut.accept("The target does not get " + what(loss) + ", as --lose " + loss.word() + " allows");
+            leftOut.accept(loss.warning());
         }
         return allowed.contains(loss);
     }
@@ -43,18 +43,9 @@ public final class AllowedLosses {
             case MEMBER_EXPIRY -> "a set";
             case RELEASED_ENTRIES, DUPLICATE_IDS -> "a stream";
         };
-        return command.words() + " writes the " + key + ", " + type + ", and the target cannot hold " + what(loss)
+        return command.words() + " writes the " + key + ", " + type + ", and the target cannot hold " + loss.what()
                 + ". Start again with --lose " + loss.word() + ", or with --exclude and a pattern for the key."
                 + " The copy then continues from here";
-    }
-
-    private static String what(Loss loss) {
-        return switch (loss) {
-            case FIELD_EXPIRY -> "the expiry times of hash fields";
-            case MEMBER_EXPIRY -> "the expiry times of set members";
-            case RELEASED_ENTRIES -> "the pending entries of streams that XNACK has released";
-            case DUPLICATE_IDS -> "the IDs with which XADD detects duplicate messages";
-        };
     }
 
     /**
@@ -63,16 +54,6 @@ public final class AllowedLosses {
      * @throws OperatorNeededException if it is damaged, or would lose what is not allowed
      */
     byte[] payload(byte[] payload, RdbFormat target) {
-        for (Loss loss : Set.copyOf(unwarned)) {
-            Set<Loss> others = EnumSet.copyOf(allowed);
-            others.remove(loss);
-            try {
-                DumpPayload.forTarget(payload, target, others);
-            } catch (OperatorNeededException needed) {
-                DumpPayload.forTarget(payload, target, allowed); // throws if this loss was not the reason
-                accept(loss);
-            }
-        }
-        return DumpPayload.forTarget(payload, target, allowed);
+        return DumpPayload.forTarget(payload, target, allowed, leftOut);
     }
 }

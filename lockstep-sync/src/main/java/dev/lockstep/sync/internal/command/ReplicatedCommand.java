@@ -201,6 +201,8 @@ public enum ReplicatedCommand {
     PHDEL(FIRST, ANY),
     PHDELPREFIX(FIRST, ANY),
     PHMSET(FIRST, ANY),
+    /** Later builds of Valkey have it in place of PHDELPREFIX. */
+    PHPATHDEL(FIRST, ANY),
     PHSET(FIRST, SOMETHING),
     // Vector sets
     VADD(FIRST, ANY),

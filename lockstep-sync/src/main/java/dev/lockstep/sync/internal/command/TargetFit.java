@@ -79,13 +79,15 @@ public final class TargetFit {
                 case SADDEX, SPEXPIREAT, SPERSIST -> target.knows(command) ? null : withoutMemberTimes();
                 case XADD -> added();
                 case XTRIM -> decided(withoutKeepref(words));
-                case XCFGSET, XIDMPRECORD -> target.knows(command) ? null : losing(Loss.DUPLICATE_IDS, NOTHING);
+                // A setting is no ID, and a payload loses it without a word too.
+                case XCFGSET -> target.knows(command) ? null : NOTHING;
+                case XIDMPRECORD -> target.knows(command) ? null : losing(Loss.DUPLICATE_IDS, NOTHING);
                 // The key's payload says what becomes of a released entry, as it does in a full copy.
                 case XNACK -> target.knows(command) ? null : losing(Loss.RELEASED_ENTRIES, readAgain());
                 case XSETID, XGROUP_CREATE, XGROUP_SETID ->
                     isBefore7() ? decided(StreamWords.withoutCounters(command, words)) : null;
                 case ARSET, ARMSET, ARINSERT, ARRING, ARDEL, ARDELRANGE, ARSEEK -> ofType("an array");
-                case PHSET, PHMSET, PHDEL, PHDELPREFIX -> ofType("a path hash");
+                case PHSET, PHMSET, PHDEL, PHDELPREFIX, PHPATHDEL -> ofType("a path hash");
                 case VADD, VREM, VSETATTR -> ofType("a vector set");
                 // No client may send these two. Only a payload makes a bitmap; elsewhere a string holds the same bits.
                 case BITCONVERT -> format.knows(BITMAPS) ? readAgain() : NOTHING;

@@ -47,10 +47,7 @@ public final class Conversion {
     static Conversion of(StoredValue value, RdbFormat target, Set<Loss> allowed)
             throws IOException, InterruptedException, RetryLaterException {
         RestoreStamp stamp = RestoreStamp.of(value.type(), target);
-        if (!stamp.crosses()) {
-            throw new OperatorNeededException(
-                    stamp.refusal() + " Leave the key out with --exclude, or choose another target.");
-        }
+        requireCrossing(stamp);
         if (value.marks().metadata() != null && !target.knows(KeyMarks.METADATA_SINCE)) {
             throw new OperatorNeededException(value.type() + " has metadata of a module (byte 243), which only "
                     + KeyMarks.METADATA_SINCE.earliest() + " and later releases of Redis read; the target is "
@@ -67,6 +64,26 @@ public final class Conversion {
                     + ", or leave the key out with --exclude.");
         }
         return new Conversion(value, target, stamp.as(), body);
+    }
+
+    /**
+     * Judges a key by the reply to TYPE alone.
+     *
+     * @throws OperatorNeededException if the target can hold no value of that type
+     */
+    public static void requireType(String name, RdbFormat target) {
+        switch (name) {
+            case "array" -> requireCrossing(RestoreStamp.of(RdbType.ARRAY, target));
+            case "pathhash" -> requireCrossing(RestoreStamp.of(RdbType.PATH_HASH, target));
+            default -> {}
+        }
+    }
+
+    private static void requireCrossing(RestoreStamp stamp) {
+        if (!stamp.crosses()) {
+            throw new OperatorNeededException(
+                    stamp.refusal() + " Leave the key out with --exclude, or choose another target.");
+        }
     }
 
     /** One for each thing that the target does not get. They name no key, so that each can be shown once. */

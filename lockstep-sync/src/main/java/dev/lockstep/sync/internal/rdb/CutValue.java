@@ -57,6 +57,19 @@ public final class CutValue {
         return type;
     }
 
+    /** The name that a module gave the type of this value; null if it is not a module's. */
+    public @Nullable String moduleType() throws IOException, InterruptedException {
+        return type == RdbType.MODULE_2
+                ? ModuleData.typeName(RdbWindow.over(bytes(), 0).number())
+                : null;
+    }
+
+    private SnapshotBytes bytes() {
+        return held
+                ? SnapshotBytes.of(window.data(), window.pinned(), window.index())
+                : snapshot.part(from, window.position());
+    }
+
     /** Where its bytes begin in the snapshot. */
     public long from() {
         return from;
@@ -87,11 +100,8 @@ public final class CutValue {
      */
     public Conversion conversion(RdbFormat target, Set<Loss> allowed)
             throws IOException, InterruptedException, RetryLaterException {
-        SnapshotBytes bytes = held
-                ? SnapshotBytes.of(window.data(), window.pinned(), window.index())
-                : snapshot.part(from, window.position());
         try {
-            return Conversion.of(new StoredValue(type, bytes, length(), marks, templates), target, allowed);
+            return Conversion.of(new StoredValue(type, bytes(), length(), marks, templates), target, allowed);
         } catch (RdbDamageException e) {
             throw e.in(here());
         }

@@ -20,16 +20,6 @@ public final class DumpPayload {
 
     private DumpPayload() {}
 
-    /** As {@link #forTarget(byte[], RdbFormat, Set, Consumer)}, if nothing may be lost. */
-    public static byte[] forTarget(byte[] payload, RdbFormat target) {
-        return forTarget(payload, target, Set.of());
-    }
-
-    /** As {@link #forTarget(byte[], RdbFormat, Set, Consumer)}, without warnings. */
-    public static byte[] forTarget(byte[] payload, RdbFormat target, Set<Loss> allowed) {
-        return forTarget(payload, target, allowed, warning -> {});
-    }
-
     /**
      * The same value for the target; the same array if nothing has to be changed.
      *

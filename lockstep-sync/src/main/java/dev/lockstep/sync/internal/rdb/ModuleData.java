@@ -53,7 +53,7 @@ public final class ModuleData {
     }
 
     /** Nine letters of six bits, and ten bits for the version of the module's encoding. */
-    private static String typeName(long id) {
+    static String typeName(long id) {
         StringBuilder name = new StringBuilder();
         for (int shift = 58; shift >= 10; shift -= 6) {
             name.append(TYPE_LETTERS.charAt((int) (id >>> shift) & 63));

@@ -99,6 +99,7 @@ final class FullCopy {
             new SnapshotKeys(snapshot)
                     .requireAllCross(
                             context.targetFormat(),
+                            context.shape().readsNewerVectorSets(),
                             context.losses(),
                             (database, key) -> slots.get(KeySlot.of(key))
                                     && context.selection().takesAtSource(DatabaseKey.of(database, key)));
@@ -186,7 +187,8 @@ final class FullCopy {
         try {
             copy.run(mark, seen);
         } catch (TargetRefusedException e) {
-            throw new OperatorNeededException(new SnapshotKeys(snapshot).nameAt(e.place()) + ": " + e.getMessage(), e);
+            throw new OperatorNeededException(
+                    new SnapshotKeys(snapshot).refusalAt(e.place(), String.valueOf(e.getMessage())), e);
         } catch (OperatorNeededException e) {
             throw session.giveUp(generation, e);
         }

@@ -86,6 +86,7 @@ class TargetFitTest {
             BITROAROP AND d a b                         > Computation
             ZMOVE {k}a {k}b BYSCORE 0 1                 > Unknown
             XADD k KEEPREF MAXLEN = 5 1-1 KEEPREF v     > XADD k MAXLEN = 5 1-1 KEEPREF v
+            XCFGSET k IDMP-DURATION 5                   > Nothing
             XTRIM k MAXLEN = 5 KEEPREF                  > XTRIM k MAXLEN = 5
             XSETID k 1-1 ENTRIESADDED 1 MAXDELETEDID 0  > XSETID k 1-1
             XGROUP CREATE k g 0 ENTRIESREAD 1 MKSTREAM  > XGROUP CREATE k g 0 MKSTREAM
@@ -105,7 +106,6 @@ class TargetFitTest {
             SPEXPIREAT k 7 MEMBERS 1 m    > a set    > member-expiry    > Nothing
             XADD k IDMP p i 1-1 f v       > a stream > duplicate-ids    > XADD k 1-1 f v
             XADD k IDMPAUTO p 1-1 f v     > a stream > duplicate-ids    > XADD k 1-1 f v
-            XCFGSET k IDMP-DURATION 5     > a stream > duplicate-ids    > Nothing
             XIDMPRECORD k p i 1-1         > a stream > duplicate-ids    > Nothing
             XNACK k g FAIL IDS 1 1-1      > a stream > released-entries > Unknown
             """)
@@ -125,6 +125,7 @@ class TargetFitTest {
     @CsvSource(delimiter = '>', textBlock = """
             ARRING k 5 a            > an array
             PHSET k p FIELDS 1 f v  > a path hash
+            PHPATHDEL k p           > a path hash
             VADD k VALUES 1 2 e     > a vector set
             """)
     void aTypeThatTheTargetLacksCanOnlyBeExcluded(String command, String type) {
@@ -137,6 +138,13 @@ class TargetFitTest {
     void aBlessingIsLeftOutWithAWarning() {
         assertThat(decide(target(SINCE_7_4, 10, Set.of()), "BLESS SET k NO-EVICT"))
                 .isEqualTo("Nothing");
+        assertThat(warnings).singleElement().asString().contains("BLESS", "evict");
+    }
+
+    @Test
+    void soIsTheBlessingOfAPayload() {
+        byte[] blessed = {(byte) 241, 0, 1, 'v', 17, 0, 0, 0, 0, 0, 0, 0, 0, 0};
+        assertThat(target(SINCE_7_4, 10, Set.of()).payload(blessed)).startsWith(0, 1, 'v');
         assertThat(warnings).singleElement().asString().contains("BLESS", "evict");
     }
 

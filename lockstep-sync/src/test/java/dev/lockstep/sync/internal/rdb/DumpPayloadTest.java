@@ -23,6 +23,10 @@ class DumpPayloadTest {
         return ByteBufUtil.getBytes(out);
     }
 
+    private static byte[] lossless(byte[] payload, RdbFormat target) {
+        return DumpPayload.forTarget(payload, target, Set.of(), warning -> {});
+    }
+
     private static byte[] string(int version) {
         return payload(RdbType.STRING, version, new RdbBytes().string("value").bytes());
     }
@@ -36,19 +40,18 @@ class DumpPayloadTest {
     @Test
     void whatTheTargetTakesIsLeftAsItIs() {
         byte[] payload = string(10);
-        assertThat(DumpPayload.forTarget(payload, REDIS_7_0)).isSameAs(payload);
+        assertThat(lossless(payload, REDIS_7_0)).isSameAs(payload);
     }
 
     @Test
     void aVersionBeyondTheTargetsIsReplacedWithItsChecksum() {
-        assertThat(DumpPayload.forTarget(string(12), REDIS_7_0)).isEqualTo(string(1));
-        assertThat(DumpPayload.forTarget(string(12), new RdbFormat(80))).isEqualTo(string(1));
+        assertThat(lossless(string(12), REDIS_7_0)).isEqualTo(string(1));
+        assertThat(lossless(string(12), new RdbFormat(80))).isEqualTo(string(1));
     }
 
     @Test
     void aChecksumThatIsMissingIsPutIn() {
-        assertThat(DumpPayload.forTarget(withoutChecksum(string(10)), REDIS_7_0))
-                .isEqualTo(string(1));
+        assertThat(lossless(withoutChecksum(string(10)), REDIS_7_0)).isEqualTo(string(1));
     }
 
     @Test
@@ -58,9 +61,9 @@ class DumpPayloadTest {
                 RdbType.SET_LISTPACK,
                 11,
                 new RdbBytes().length(listpack.length).raw(listpack).bytes());
-        byte[] plain = DumpPayload.forTarget(small, REDIS_7_0);
+        byte[] plain = lossless(small, REDIS_7_0);
         assertThat(plain[0]).isEqualTo((byte) RdbType.SET.code);
-        assertThat(DumpPayload.forTarget(plain, REDIS_7_0)).isSameAs(plain);
+        assertThat(lossless(plain, REDIS_7_0)).isSameAs(plain);
     }
 
     @Test
@@ -69,12 +72,12 @@ class DumpPayloadTest {
                 RdbType.HASH_2,
                 80,
                 new RdbBytes().length(1).string("f").string("v").eight(5).bytes());
-        assertThatThrownBy(() -> DumpPayload.forTarget(fields, REDIS_7_0))
+        assertThatThrownBy(() -> lossless(fields, REDIS_7_0))
                 .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContainingAll("field TTLs", "Redis 7.0", "--lose field-expiry", "--exclude");
         byte[] unknown = string(12);
         unknown[0] = 99;
-        assertThatThrownBy(() -> DumpPayload.forTarget(withoutChecksum(unknown), REDIS_7_0))
+        assertThatThrownBy(() -> lossless(withoutChecksum(unknown), REDIS_7_0))
                 .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("begins with 99");
     }
@@ -85,7 +88,7 @@ class DumpPayloadTest {
                 RdbType.HASH_2,
                 80,
                 new RdbBytes().length(1).string("f").string("v").eight(1L << 48).bytes());
-        assertThatThrownBy(() -> DumpPayload.forTarget(late, new RdbFormat(12)))
+        assertThatThrownBy(() -> lossless(late, new RdbFormat(12)))
                 .hasMessageContainingAll("expires at " + (1L << 48), "--exclude");
     }
 
@@ -112,8 +115,8 @@ class DumpPayloadTest {
                 .isEqualTo(string(1));
         assertThat(warnings).singleElement().asString().contains("BLESS");
         byte[] both = marked(17, 241, 243, 1, 9, 9, 9, 9, 2, 5, 0);
-        assertThat(DumpPayload.forTarget(both, RdbFormat.REDIS_8_8)).isEqualTo(marked(13, 243, 1, 9, 9, 9, 9, 2, 5, 0));
-        assertThatThrownBy(() -> DumpPayload.forTarget(both, REDIS_7_0))
+        assertThat(lossless(both, RdbFormat.REDIS_8_8)).isEqualTo(marked(13, 243, 1, 9, 9, 9, 9, 2, 5, 0));
+        assertThatThrownBy(() -> lossless(both, REDIS_7_0))
                 .hasMessageContainingAll("metadata of a module", "--exclude");
     }
 
@@ -140,15 +143,15 @@ class DumpPayloadTest {
                         .string("b")
                         .eight(500)
                         .bytes());
-        assertThat(DumpPayload.forTarget(ofRedis, new RdbFormat(82))).isEqualTo(ofValkey);
-        assertThat(DumpPayload.forTarget(ofValkey, new RdbFormat(17))).isEqualTo(ofRedis);
+        assertThat(lossless(ofRedis, new RdbFormat(82))).isEqualTo(ofValkey);
+        assertThat(lossless(ofValkey, new RdbFormat(17))).isEqualTo(ofRedis);
     }
 
     @Test
     void librariesAreRefusedByATargetWithoutFunctions() {
         byte[] library =
                 payload(RdbType.FUNCTION, 10, new RdbBytes().string("code").bytes());
-        assertThatThrownBy(() -> DumpPayload.forTarget(library, new RdbFormat(9)))
+        assertThatThrownBy(() -> lossless(library, new RdbFormat(9)))
                 .hasMessageContainingAll("Redis 7.0", "FUNCTION DELETE");
     }
 
@@ -156,10 +159,10 @@ class DumpPayloadTest {
     void whatIsDamagedIsRefused() {
         byte[] damaged = string(12);
         damaged[2] ^= 1;
-        assertThatThrownBy(() -> DumpPayload.forTarget(damaged, REDIS_7_0))
+        assertThatThrownBy(() -> lossless(damaged, REDIS_7_0))
                 .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("damaged");
-        assertThatThrownBy(() -> DumpPayload.forTarget(new byte[4], REDIS_7_0))
+        assertThatThrownBy(() -> lossless(new byte[4], REDIS_7_0))
                 .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("4 bytes");
     }
