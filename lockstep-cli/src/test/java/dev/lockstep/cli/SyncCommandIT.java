@@ -100,6 +100,34 @@ class SyncCommandIT {
     }
 
     @Test
+    void namedCopiesShareATargetIfTheirKeysAreApart() {
+        try (LocalDeployment from = LocalRedis.standalone()
+                        .config("repl-diskless-sync-delay", "0")
+                        .start();
+                LocalDeployment shared = LocalRedis.standalone().start()) {
+            from.primary().command("SET", "key", "1");
+            if (!String.valueOf(shared.primary().command("INFO", "server")).contains("redis_version:6.")) {
+                shared.primary()
+                        .command("FUNCTION", "LOAD", "#!lua name=other\nredis.register_function('f', function() end)");
+            }
+            String spool = temp.resolve("named").toString();
+            String pair = " --from " + from.uri() + SLOW + " --to " + shared.uri() + SLOW + " --copy-name ";
+            String sync = "sync --until-caught-up --spool " + spool + pair;
+            assertThat(Run.of((sync + "a --map-prefix =a:").split(" ", -1)).code())
+                    .isZero();
+            Run refused = Run.of((sync + "b").split(" ", -1));
+            assertThat(refused.code()).isEqualTo(1);
+            assertThat(refused.err()).contains("copy 'a'", "copy 'b'");
+            assertThat(Run.of((sync + "b:").split(" ", -1)).code()).isEqualTo(2);
+            assertThat(Run.of((sync + "b --map-prefix =b:").split(" ", -1)).code())
+                    .isZero();
+            assertThat(Run.of(("verify" + pair + "a --map-prefix =a:").split(" ", -1))
+                            .code())
+                    .isZero();
+        }
+    }
+
+    @Test
     void exchangedSidesTakeNothingAway() {
         try (LocalDeployment empty = LocalRedis.standalone().start();
                 LocalDeployment full = LocalRedis.standalone().start()) {

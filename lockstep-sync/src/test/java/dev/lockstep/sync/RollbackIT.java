@@ -12,6 +12,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
@@ -58,7 +59,7 @@ class RollbackIT {
                         Copies.awaitInStep(sync, BOUND);
                     }
                 } else {
-                    runOlder(source, target);
+                    runOlder(source, target, 0);
                     SyncIT.assertEqual(source, target);
                 }
             }
@@ -66,7 +67,26 @@ class RollbackIT {
         }
     }
 
-    private void runOlder(LocalDeployment source, LocalDeployment target) throws IOException, InterruptedException {
+    @Test
+    @EnabledIfSystemProperty(named = "lockstep.older-jar", matches = ".+")
+    void theOlderOneRefusesATargetWithNamedCopies() throws InterruptedException, IOException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            Copies.fill(source, "key:", 10, 5);
+            try (Sync named = Copies.inStep(
+                    Copies.slow(source, target, spool).copyName("a").mapPrefix("", "a:"), BOUND)) {
+                runOlder(source, target, 1);
+                assertThat(spool.resolve("log")).content(StandardCharsets.UTF_8).contains("copy:a");
+                source.primary().command("SET", "key:later", "1");
+                Awaitility.await().atMost(BOUND).until(() -> Copies.count(target, "a:key:") == 11);
+                Copies.awaitInStep(named, BOUND);
+            }
+            assertThat(Copies.count(target, "key:")).isZero();
+        }
+    }
+
+    private void runOlder(LocalDeployment source, LocalDeployment target, int exitCode)
+            throws IOException, InterruptedException {
         String jar = System.getProperty("lockstep.older-jar");
         if (jar.contains("471e93b")) {
             String line = "HDEL '" + OwnKeys.UNNAMED.records() + "' source begun format";
@@ -92,7 +112,7 @@ class RollbackIT {
                 .redirectOutput(log.toFile())
                 .start();
         try {
-            assertThat(older.waitFor(BOUND.toSeconds(), TimeUnit.SECONDS) && older.exitValue() == 0)
+            assertThat(older.waitFor(BOUND.toSeconds(), TimeUnit.SECONDS) && older.exitValue() == exitCode)
                     .as(() -> contentOf(log.toFile()))
                     .isTrue();
         } finally {

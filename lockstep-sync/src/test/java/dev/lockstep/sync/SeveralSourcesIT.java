@@ -2,6 +2,7 @@ package dev.lockstep.sync;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -10,7 +11,6 @@ import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.sync.verify.VerifyResult.Verdict;
 import dev.lockstep.topology.Deployment;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
@@ -23,12 +23,10 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
-import java.util.concurrent.TimeUnit;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
@@ -86,6 +84,10 @@ class SeveralSourcesIT {
         });
     }
 
+    private boolean hasFunctions() {
+        return !String.valueOf(one.primary().command("INFO", "server")).contains("redis_version:6.");
+    }
+
     private static String library(String name, int result) {
         return "#!lua name=" + name + "\nredis.register_function('" + name + "', function() return " + result + " end)";
     }
@@ -113,12 +115,16 @@ class SeveralSourcesIT {
             Copies.fill(one, "key:", 100, 5);
             Copies.fill(two, "key:", 100, 7);
             Copies.fill(target, "a:stale:", 10, 5);
-            one.primary().command("FUNCTION", "LOAD", library("first", 1));
-            two.primary().command("FUNCTION", "LOAD", library("second", 2));
+            if (hasFunctions()) {
+                one.primary().command("FUNCTION", "LOAD", library("first", 1));
+                two.primary().command("FUNCTION", "LOAD", library("second", 2));
+            }
             try (Sync second = Copies.inStep(copy("b", two, target), BOUND)) {
                 try (Sync first = Copies.inStep(copy("a", one, target).existing(Existing.WIPE), BOUND)) {
                     awaitBoth(target);
-                    one.primary().command("FUNCTION", "FLUSH");
+                    if (hasFunctions()) {
+                        one.primary().command("FUNCTION", "FLUSH");
+                    }
                     one.primary().command("FLUSHALL");
                     Copies.fill(one, "later:", 20, 5);
                     two.primary().command("APPEND", "key:1", "more");
@@ -142,7 +148,9 @@ class SeveralSourcesIT {
                 assertThat(listed(target)).isEqualTo("[copy:b]");
                 two.primary().command("SET", "last", "1");
                 awaitBoth(target);
-                assertThat(functions(target)).contains("second");
+                if (hasFunctions()) {
+                    assertThat(functions(target)).contains("second");
+                }
                 Proof proof = verify(two, target).mapPrefix("", "b:").liveProof(result -> {});
                 assertThat(second.cutOver(BOUND, proof, step -> {}).done()).isTrue();
             }
@@ -294,6 +302,7 @@ class SeveralSourcesIT {
     @ParameterizedTest
     @ValueSource(strings = {"+psync", "-psync"})
     void onlyTheCopyThatBroughtALibraryChangesIt(String right) throws InterruptedException {
+        assumeTrue(hasFunctions());
         try (LocalDeployment target = start("standalone")) {
             for (LocalDeployment source : List.of(one, two)) {
                 source.primary().command("ACL", "SETUSER", "default", right);
@@ -311,48 +320,6 @@ class SeveralSourcesIT {
                 one.primary().command("FUNCTION", "LOAD", "REPLACE", library("common", 3));
                 Awaitility.await().atMost(BOUND).until(() -> functions(target).contains("return 3"));
                 Copies.awaitInStep(first, BOUND);
-            }
-        }
-    }
-
-    /** {@code -Dlockstep.older-jar=FILE} names the lockstep.jar of the release. */
-    @Test
-    @EnabledIfSystemProperty(named = "lockstep.older-jar", matches = ".+")
-    void anOlderReleaseRefusesASharedTarget() throws InterruptedException, IOException {
-        try (LocalDeployment target = start("standalone")) {
-            Copies.fill(one, "key:", 10, 5);
-            Copies.fill(two, "key:", 10, 7);
-            try (Sync first = Copies.inStep(copy("a", one, target), BOUND);
-                    Sync second = Copies.inStep(copy("b", two, target), BOUND)) {
-                Path log = spool.resolve("log");
-                Process older = new ProcessBuilder(
-                                Path.of(System.getProperty("java.home"), "bin", "java")
-                                        .toString(),
-                                "-jar",
-                                System.getProperty("lockstep.older-jar"),
-                                "sync",
-                                "--until-caught-up",
-                                "--spool",
-                                spool.toString(),
-                                "--from",
-                                one.uri() + Copies.SLOW,
-                                "--to",
-                                target.uri() + Copies.SLOW)
-                        .redirectErrorStream(true)
-                        .redirectOutput(log.toFile())
-                        .start();
-                try {
-                    assertThat(older.waitFor(BOUND.toSeconds(), TimeUnit.SECONDS))
-                            .isTrue();
-                } finally {
-                    older.destroyForcibly().waitFor();
-                }
-                assertThat(log).content(StandardCharsets.UTF_8).contains("cannot be read");
-                assertThat(older.exitValue()).isEqualTo(1);
-                one.primary().command("SET", "later", "1");
-                awaitBoth(target);
-                Copies.awaitInStep(first, BOUND);
-                Copies.awaitInStep(second, BOUND);
             }
         }
     }
