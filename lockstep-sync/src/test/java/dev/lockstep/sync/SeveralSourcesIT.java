@@ -299,6 +299,22 @@ class SeveralSourcesIT {
         }
     }
 
+    @Test
+    void aFullCopySparesTheValueThatAnotherCopyIsBuilding() throws InterruptedException {
+        try (LocalDeployment target = start("standalone");
+                Writer writer = new Writer(target)) {
+            Copies.fill(one, "key:", 10, 5);
+            writer.send("SELECT", "1");
+            writer.send("SET", OwnKeys.named("b").part(0), "half");
+            writer.send("SET", "stale", "1");
+            writer.flush();
+            SyncSettings named = Copies.slow(one, target, spool).copyName("a");
+            Copies.inStep(named.exclude("b:*"), BOUND).close();
+            assertThat(String.valueOf(target.primary().command("INFO", "keyspace")))
+                    .contains("db1:keys=1,");
+        }
+    }
+
     @ParameterizedTest
     @ValueSource(strings = {"+psync", "-psync"})
     void onlyTheCopyThatBroughtALibraryChangesIt(String right) throws InterruptedException {
