@@ -57,6 +57,7 @@ import picocli.CommandLine.Option;
             "  ${ROOT-COMMAND-NAME} drill --seed 7 --duration 2m --faults kill-primary,pause-primary",
             "  ${ROOT-COMMAND-NAME} drill --campaign 20 --out drills",
             "  ${ROOT-COMMAND-NAME} drill --workload sync --source sentinel --target cluster --seed 7",
+            "  ${ROOT-COMMAND-NAME} drill --workload sync --without-psync tracking --seed 7",
             "  ${ROOT-COMMAND-NAME} drill --workload database --topology cluster --seed 7"
         })
 final class DrillCommand implements Callable<Integer> {

@@ -74,6 +74,15 @@ final class DrillOptions {
     private @Nullable Integer keys;
 
     @Option(
+            names = "--without-psync",
+            paramLabel = "HOW",
+            description =
+                    "With --workload sync, the source refuses PSYNC. HOW it tells which keys change: tracking, events or none."
+                            + " The faults are then a fixed set, and the default rate is 2000.",
+            order = 11)
+    private @Nullable String withoutPsync;
+
+    @Option(
             names = "--duration",
             paramLabel = "TIME",
             description =
@@ -240,6 +249,7 @@ final class DrillOptions {
         refuse("--source", source, instead);
         refuse("--target", target, instead);
         refuse("--keys", keys, instead);
+        refuse("--without-psync", withoutPsync, instead);
     }
 
     /** Throws an IllegalArgumentException for a value that is out of its range, or that has no meaning for a copy. */
@@ -253,6 +263,9 @@ final class DrillOptions {
             settings = settings.withFaults(CopyFault.parse(faults));
         }
         settings = settings.between(kind(source), kind(target)).withServerBin(serverBin);
+        if (withoutPsync != null) {
+            settings = settings.withoutPsync(CopyDrillSettings.Changes.parse(withoutPsync));
+        }
         settings = duration == null ? settings : settings.withDuration(duration);
         settings = rate == null ? settings : settings.withRate(rate);
         return keys == null ? settings : settings.withKeys(keys);

@@ -9,6 +9,7 @@ import java.io.Writer;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -43,6 +44,7 @@ final class Copier implements AutoCloseable {
     private final List<String> program;
     private final Supplier<List<String>> input;
     private final Consumer<Ending> endings;
+    private final List<String> ways = new CopyOnWriteArrayList<>();
     private @Nullable Process process;
     private boolean wanted;
     private int ended;
@@ -88,6 +90,11 @@ final class Copier implements AutoCloseable {
         return refusals;
     }
 
+    /** What all copiers have said about copying key by key. */
+    List<String> ways() {
+        return List.copyOf(ways);
+    }
+
     /** Starts a copier unless one is running. */
     synchronized void start() {
         wanted = true;
@@ -114,7 +121,9 @@ final class Copier implements AutoCloseable {
                 new BufferedReader(new InputStreamReader(one.getInputStream(), StandardCharsets.UTF_8))) {
             for (String line = lines.readLine(); line != null; line = lines.readLine()) {
                 CopierState now = CopierState.parse(line);
-                if (now == null) {
+                if (line.startsWith(CopierMain.KEY_BY_KEY)) {
+                    ways.add(line.substring(CopierMain.KEY_BY_KEY.length()));
+                } else if (now == null) {
                     last = line;
                 } else if (isPresent(one)) {
                     state = now;

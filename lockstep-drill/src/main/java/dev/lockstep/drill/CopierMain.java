@@ -2,6 +2,7 @@ package dev.lockstep.drill;
 
 import dev.lockstep.sync.Sync;
 import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.SyncListener;
 import dev.lockstep.sync.SyncSettings;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.TopologyException;
@@ -24,6 +25,9 @@ final class CopierMain {
     static final int CANNOT_BEGIN = 4;
     static final int REFUSES_LOSS = 5;
 
+    /** Begins a line that says why and how the copier copies key by key. */
+    static final String KEY_BY_KEY = "key by key\t";
+
     private static final Duration TELLS_EVERY = Duration.ofMillis(10);
 
     private CopierMain() {}
@@ -42,9 +46,19 @@ final class CopierMain {
         Thread parent = new Thread(() -> endWith(input), "drill-parent");
         parent.setDaemon(true);
         parent.start();
+        SyncListener listener = new SyncListener() {
+            @Override
+            public void keyByKey(String how) {
+                System.out.println(KEY_BY_KEY + how.replaceAll("\\s+", " "));
+            }
+        };
         boolean begun = false;
         try (Sync sync = customizer
-                .apply(Sync.from(source).to(target).spool(spool).acceptLoss(acceptsLoss))
+                .apply(Sync.from(source)
+                        .to(target)
+                        .spool(spool)
+                        .acceptLoss(acceptsLoss)
+                        .listener(listener))
                 .start()) {
             begun = true;
             sync.await(

@@ -1,11 +1,13 @@
 package dev.lockstep.drill;
 
+import dev.lockstep.local.LocalServer;
 import io.lettuce.core.KeyScanCursor;
 import io.lettuce.core.Range;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisURI;
 import io.lettuce.core.ScanArgs;
 import io.lettuce.core.ScanCursor;
+import io.lettuce.core.ScriptOutputType;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 import io.lettuce.core.codec.StringCodec;
@@ -23,11 +25,12 @@ import java.util.TreeMap;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 
 /**
  * Reads all data of a deployment from its primaries, type by type. It uses only Lettuce, and none of the product's code for copying or
- * comparing. It skips the checkpoints of a copy.
+ * comparing. It skips the checkpoints of a copy. Outside database 0, it names a key such as {@code db1 key}.
  */
 final class CopyContents {
 
@@ -43,6 +46,10 @@ final class CopyContents {
     private static final long WAIT_SECONDS = 20;
     private static final Duration TIMEOUT = Duration.ofSeconds(20);
     private static final String CHECKPOINTS = "lockstep:ck:";
+    private static final Pattern DATABASE = Pattern.compile("(?m)^db(\\d+):");
+    private static final String EXPIRY_TIME =
+            "local left = redis.call('PTTL', KEYS[1]) if left < 0 then return left end"
+                    + " local now = redis.call('TIME') return now[1] * 1000 + math.floor(now[2] / 1000) + left";
     private static final Held NONE = new Held("none", -2, List.of());
 
     /** Fields that are not data: a stream's storage, when consumers were last seen, and what servers before 7.2 do not replicate. */
@@ -54,14 +61,14 @@ final class CopyContents {
     /** Everything, by key. */
     static Map<String, Held> of(CopySide side) {
         Map<String, Held> all = new TreeMap<>();
-        onEach(side, (connection, port) -> {
+        onEach(side, (connection, port, prefix) -> {
             ScanCursor cursor = ScanCursor.INITIAL;
             do {
                 CompletionStage<KeyScanCursor<String>> scanned =
                         connection.async().scan(cursor, ScanArgs.Builder.limit(PAGE));
                 connection.flushCommands();
                 KeyScanCursor<String> page = await(scanned);
-                read(connection, page.getKeys().stream().distinct().toList(), all);
+                read(side, connection, page.getKeys().stream().distinct().toList(), prefix, all);
                 cursor = page;
             } while (!cursor.isFinished());
         });
@@ -77,32 +84,47 @@ final class CopyContents {
                         : side.deployment()
                                 .primary(io.lettuce.core.cluster.SlotHash.getSlot(key))
                                 .port()));
-        onEach(
-                side,
-                (connection, port) ->
-                        read(connection, bySlot.getOrDefault(side.shards() == 1 ? 0 : port, List.of()), all));
+        onEach(side, (connection, port, prefix) -> {
+            List<String> here = bySlot.getOrDefault(side.shards() == 1 ? 0 : port, List.of()).stream()
+                    .filter(key -> key.startsWith(prefix))
+                    .map(key -> key.substring(prefix.length()))
+                    .toList();
+            read(side, connection, here, prefix, all);
+        });
         return all;
     }
 
     private interface OnNode {
-        void read(StatefulRedisConnection<String, String> connection, int port);
+        /** @param prefix stands for the connection's database in the names of its keys */
+        void read(StatefulRedisConnection<String, String> connection, int port, String prefix);
+    }
+
+    private static List<Integer> databases(LocalServer primary) {
+        return DATABASE.matcher(String.valueOf(primary.command("INFO", "keyspace")))
+                .results()
+                .map(found -> Integer.valueOf(found.group(1)))
+                .toList();
     }
 
     private static void onEach(CopySide side, OnNode task) {
         RedisClient client = RedisClient.create();
         try {
-            side.deployment().primaries().forEach(primary -> {
-                RedisURI uri = RedisURI.builder()
-                        .withHost(primary.host())
-                        .withPort(primary.port())
-                        .withPassword(CopySide.PASSWORD.toCharArray())
-                        .withTimeout(TIMEOUT)
-                        .build();
-                try (StatefulRedisConnection<String, String> connection = client.connect(StringCodec.UTF8, uri)) {
-                    connection.setAutoFlushCommands(false);
-                    task.read(connection, primary.port());
-                }
-            });
+            side.deployment()
+                    .primaries()
+                    .forEach(primary -> databases(primary).forEach(database -> {
+                        RedisURI uri = RedisURI.builder()
+                                .withHost(primary.host())
+                                .withPort(primary.port())
+                                .withPassword(CopySide.PASSWORD.toCharArray())
+                                .withDatabase(database)
+                                .withTimeout(TIMEOUT)
+                                .build();
+                        try (StatefulRedisConnection<String, String> connection =
+                                client.connect(StringCodec.UTF8, uri)) {
+                            connection.setAutoFlushCommands(false);
+                            task.read(connection, primary.port(), database == 0 ? "" : "db" + database + " ");
+                        }
+                    }));
         } finally {
             client.shutdown(Duration.ZERO, Duration.ofSeconds(1));
         }
@@ -115,14 +137,21 @@ final class CopyContents {
     }
 
     private static void read(
-            StatefulRedisConnection<String, String> connection, List<String> found, Map<String, Held> into) {
+            CopySide side,
+            StatefulRedisConnection<String, String> connection,
+            List<String> found,
+            String prefix,
+            Map<String, Held> into) {
         RedisAsyncCommands<String, String> node = connection.async();
         List<String> keys =
                 found.stream().filter(key -> !key.startsWith(CHECKPOINTS)).toList();
         List<CompletionStage<String>> types =
                 keys.stream().<CompletionStage<String>>map(node::type).toList();
-        List<CompletionStage<Long>> expiries =
-                keys.stream().<CompletionStage<Long>>map(node::pexpiretime).toList();
+        List<CompletionStage<Long>> expiries = keys.stream()
+                .<CompletionStage<Long>>map(key -> side.tellsExpiryTimes()
+                        ? node.pexpiretime(key)
+                        : node.<Long>eval(EXPIRY_TIME, ScriptOutputType.INTEGER, key))
+                .toList();
         connection.flushCommands();
         List<CompletableFuture<List<String>>> elements = new ArrayList<>();
         for (int i = 0; i < keys.size(); i++) {
@@ -133,7 +162,7 @@ final class CopyContents {
             Held held = new Held(await(types.get(i)), await(expiries.get(i)), await(elements.get(i)));
             // A key can expire between TYPE and PEXPIRETIME.
             if (!held.type().equals(NONE.type()) && held.expires() != NONE.expires()) {
-                into.put(keys.get(i), held);
+                into.put(prefix + keys.get(i), held);
             }
         }
     }

@@ -31,9 +31,11 @@ import java.util.stream.Stream;
  */
 public final class CopyDrill {
     /* MIGRATE shifts a time of expiry by its own duration. So if slots have moved, the writer rewrites the expiring keys at the end.
-     * The times of expiry must then be equal too. */
+     * The times of expiry must then be equal too. A copy key by key needs no such help: it reads each moved key again. */
 
     private static final Duration LIVE_BOUND = Duration.ofMinutes(2);
+    private static final Duration MAKES_UP_WITHIN = Duration.ofSeconds(10);
+    private static final double ENOUGH_OF_RATE = 0.9;
     private static final long SAMPLE_NANOS = 100_000_000;
     private static final long SHOW_NANOS = 1_000_000_000;
 
@@ -180,6 +182,10 @@ public final class CopyDrill {
             origin = System.nanoTime();
             copier.listener(this::sampled);
             copier.start();
+            Witnesses witnesses = source.witnesses();
+            if (witnesses != null) {
+                witnesses.watch(target.deployment().primary());
+            }
             List<String> problems = new ArrayList<>();
             try {
                 for (Strike strike : plan.strikes()) {
@@ -196,8 +202,10 @@ public final class CopyDrill {
             } catch (IllegalStateException e) {
                 problems.add(String.valueOf(e.getMessage()));
             }
+            waiter.holdsWithin(() -> !source.writer().isBehind(), MAKES_UP_WITHIN);
             source.writer().stop();
-            if (plan.has(CopyFault.MOVE_TARGET_SLOTS) || plan.has(CopyFault.MOVE_SOURCE_SLOTS)) {
+            if (plan.refusal() == null
+                    && (plan.has(CopyFault.MOVE_TARGET_SLOTS) || plan.has(CopyFault.MOVE_SOURCE_SLOTS))) {
                 source.writer().renew(settings.keys());
             }
             return judged(problems);
@@ -222,6 +230,25 @@ public final class CopyDrill {
                     "the copy is live; it is " + copier.state());
         }
 
+        private void judgeKeywise(CopyJudgement judgement, long length) {
+            PsyncRefusal refusal = plan.refusal();
+            Witnesses witnesses = source.witnesses();
+            if (refusal == null || witnesses == null) {
+                return;
+            }
+            judgement.add(refusal.judge(copier.ways()));
+            judgement.add(striker.databaseFinding());
+            judgement.ask(witnesses);
+            long rate;
+            synchronized (this) {
+                rate = CopyResult.rate(samples, length);
+            }
+            if (rate < ENOUGH_OF_RATE * settings.rate()) {
+                judgement.doubt("the source took only " + rate + " of " + settings.rate()
+                        + " writes per second; use a machine that is less busy, or a lower --rate");
+            }
+        }
+
         private CopyResult judged(List<String> problems) throws InterruptedException {
             long length = now();
             listener.onPhase("waiting for the copy");
@@ -244,6 +271,7 @@ public final class CopyDrill {
             judgement.ask(there);
             listener.onPhase("verifying");
             judgement.verify();
+            judgeKeywise(judgement, length);
             List<String> servers = new ArrayList<>();
             source.side().description().forEach(line -> servers.add("source: " + line));
             target.description().forEach(line -> servers.add("target: " + line));

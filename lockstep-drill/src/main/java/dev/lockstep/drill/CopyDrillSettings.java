@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param rate writes per second to the source, 10 to 20,000
  * @param keys how many the source holds before the copy begins, 1,000 to 10,000,000
  * @param serverBin the redis-server or valkey-server to run; null for the bundled one
+ * @param changes how a source that refuses PSYNC tells which keys change; null for a source that allows PSYNC
  */
 public record CopyDrillSettings(
         @Nullable Kind source,
@@ -28,10 +29,12 @@ public record CopyDrillSettings(
         Set<CopyFault> faults,
         int rate,
         int keys,
-        @Nullable Path serverBin) {
+        @Nullable Path serverBin,
+        @Nullable Changes changes) {
 
     static final Duration USUAL_DURATION = Duration.ofSeconds(40);
     static final int USUAL_RATE = 500;
+    static final int KEYWISE_RATE = 2_000;
     static final int USUAL_KEYS = 20_000;
 
     /** A kind of deployment that is copied from or to. */
@@ -62,7 +65,54 @@ public record CopyDrillSettings(
         }
     }
 
+    /** How a source that refuses PSYNC tells which keys change. */
+    public enum Changes {
+        /** By CLIENT TRACKING. */
+        TRACKING,
+        /** By keyspace events only. */
+        EVENTS,
+        /** Not at all, so the copier reads all keys in rounds. */
+        NONE;
+
+        /** Its name in lower case. */
+        public String id() {
+            return name().toLowerCase(Locale.ROOT);
+        }
+
+        /**
+         * Reads an {@link #id}.
+         *
+         * @throws IllegalArgumentException if there is no such way
+         */
+        public static Changes parse(String id) {
+            return Arrays.stream(values())
+                    .filter(changes -> changes.id().equals(id))
+                    .findFirst()
+                    .orElseThrow(() -> new IllegalArgumentException(
+                            "a source without PSYNC tells changes by tracking, events or none; got '" + id + "'"));
+        }
+    }
+
+    /** The settings for a source that allows PSYNC. */
+    public CopyDrillSettings(
+            @Nullable Kind source,
+            @Nullable Kind target,
+            long seed,
+            Duration duration,
+            Set<CopyFault> faults,
+            int rate,
+            int keys,
+            @Nullable Path serverBin) {
+        this(source, target, seed, duration, faults, rate, keys, serverBin, null);
+    }
+
     public CopyDrillSettings {
+        DrillSettings.require(
+                changes == null || (source == null && target == null && faults.equals(CopyFault.usual())),
+                "without PSYNC the seed decides the source, the target and the faults; leave them out");
+        DrillSettings.require(
+                CopyFault.all().containsAll(faults),
+                "a drill draws only from " + CopyFault.ids(CopyFault.all()) + "; got " + CopyFault.ids(faults));
         DrillSettings.require(!faults.isEmpty(), "a drill needs at least one fault to draw from");
         DrillSettings.require(
                 duration.toSeconds() >= 10 && duration.toHours() <= 1,
@@ -96,7 +146,7 @@ public record CopyDrillSettings(
 
     /** The same with another seed. */
     public CopyDrillSettings withSeed(long other) {
-        return new CopyDrillSettings(source, target, other, duration, faults, rate, keys, serverBin);
+        return new CopyDrillSettings(source, target, other, duration, faults, rate, keys, serverBin, changes);
     }
 
     /**
@@ -108,32 +158,42 @@ public record CopyDrillSettings(
         if (faults.containsAll(CopyFault.usual())) {
             possible.removeIf(fault -> !fits(fault, from, to));
         }
-        return new CopyDrillSettings(from, to, seed, duration, possible, rate, keys, serverBin);
+        return new CopyDrillSettings(from, to, seed, duration, possible, rate, keys, serverBin, changes);
     }
 
     /** The same for a longer or shorter time. */
     public CopyDrillSettings withDuration(Duration other) {
-        return new CopyDrillSettings(source, target, seed, other, faults, rate, keys, serverBin);
+        return new CopyDrillSettings(source, target, seed, other, faults, rate, keys, serverBin, changes);
     }
 
     /** The same with other faults to draw from. */
     public CopyDrillSettings withFaults(Set<CopyFault> others) {
-        return new CopyDrillSettings(source, target, seed, duration, others, rate, keys, serverBin);
+        return new CopyDrillSettings(source, target, seed, duration, others, rate, keys, serverBin, changes);
     }
 
     /** The same with more or less to write per second. */
     public CopyDrillSettings withRate(int other) {
-        return new CopyDrillSettings(source, target, seed, duration, faults, other, keys, serverBin);
+        return new CopyDrillSettings(source, target, seed, duration, faults, other, keys, serverBin, changes);
     }
 
     /** The same with more or fewer keys at the beginning. */
     public CopyDrillSettings withKeys(int other) {
-        return new CopyDrillSettings(source, target, seed, duration, faults, rate, other, serverBin);
+        return new CopyDrillSettings(source, target, seed, duration, faults, rate, other, serverBin, changes);
     }
 
     /** The same on other servers; null for the bundled ones. */
     public CopyDrillSettings withServerBin(@Nullable Path other) {
-        return new CopyDrillSettings(source, target, seed, duration, faults, rate, keys, other);
+        return new CopyDrillSettings(source, target, seed, duration, faults, rate, keys, other, changes);
+    }
+
+    /**
+     * The same from a source that refuses PSYNC, at 2,000 writes per second. Such a drill has a fixed set of faults, and the seed decides
+     * their order and the kind of the source.
+     *
+     * @throws IllegalArgumentException if faults or kinds of deployments were chosen
+     */
+    public CopyDrillSettings withoutPsync(Changes told) {
+        return new CopyDrillSettings(source, target, seed, duration, faults, KEYWISE_RATE, keys, serverBin, told);
     }
 
     private Set<CopyFault> undrawn() {
@@ -145,6 +205,9 @@ public record CopyDrillSettings(
     /** The command line that runs the same drill again. */
     public String command() {
         StringBuilder command = new StringBuilder("lockstep drill --workload sync");
+        if (changes != null) {
+            command.append(" --without-psync ").append(changes.id());
+        }
         if (source != null) {
             command.append(" --source ").append(source.id());
         }
@@ -155,7 +218,7 @@ public record CopyDrillSettings(
         if (!faults.equals(undrawn())) {
             command.append(" --faults ").append(CopyFault.ids(faults));
         }
-        if (rate != USUAL_RATE) {
+        if (rate != (changes == null ? USUAL_RATE : KEYWISE_RATE)) {
             command.append(" --rate ").append(rate);
         }
         if (keys != USUAL_KEYS) {

@@ -1,6 +1,5 @@
 package dev.lockstep.drill;
 
-import java.util.Arrays;
 import java.util.Collection;
 import java.util.EnumSet;
 import java.util.Locale;
@@ -21,7 +20,11 @@ public enum CopyFault {
     MOVE_SOURCE_SLOTS("slots of the source moved to another shard"),
     REWIND_SOURCE("a primary of the source killed, back at once without its latest writes"),
     EMPTY_SOURCE("a primary of the source killed, back without any data, while nobody writes"),
-    EXCHANGE_SOURCE("the source exchanged for another one with other data");
+    EXCHANGE_SOURCE("the source exchanged for another one with other data"),
+    /** Only in a drill without PSYNC, as are the next two. */
+    BREAK_FEED("a connection cut by which the copier learns of changes"),
+    FLUSH_SOURCE("a database of the source flushed"),
+    SWAP_SOURCE("two databases of the source swapped");
 
     private static final String ALL = "all";
     private static final String USUAL = "usual";
@@ -46,7 +49,7 @@ public enum CopyFault {
     boolean mayRewrite(CopyDrillSettings.Kind source) {
         return switch (this) {
             case KILL_SOURCE, LOSE_SOURCE, FREEZE_SOURCE -> source != CopyDrillSettings.Kind.STANDALONE;
-            case REWIND_SOURCE, EMPTY_SOURCE -> true;
+            case REWIND_SOURCE, EMPTY_SOURCE, FLUSH_SOURCE -> true;
             default -> false;
         };
     }
@@ -71,13 +74,14 @@ public enum CopyFault {
         };
     }
 
+    /** The faults that a drill can draw from. A drill without PSYNC has a fixed set instead. */
     static Set<CopyFault> all() {
-        return EnumSet.allOf(CopyFault.class);
+        return EnumSet.range(KILL_COPIER, EXCHANGE_SOURCE);
     }
 
     /** The default faults. The others were added later, and including them would change the schedule of every seed. */
     static Set<CopyFault> usual() {
-        return EnumSet.complementOf(EnumSet.of(EMPTY_SOURCE, EXCHANGE_SOURCE));
+        return EnumSet.range(KILL_COPIER, REWIND_SOURCE);
     }
 
     /**
@@ -97,7 +101,7 @@ public enum CopyFault {
     }
 
     private static CopyFault one(String id) {
-        return Arrays.stream(values())
+        return all().stream()
                 .filter(fault -> fault.id().equals(id))
                 .findFirst()
                 .orElseThrow(() -> new IllegalArgumentException(

@@ -18,6 +18,11 @@ final class CopyJudge {
 
     /** What differs, in words, by key. */
     static Map<String, String> differences(Map<String, Held> source, Map<String, Held> target) {
+        return differences(source, target, 0);
+    }
+
+    /** @param slackMillis how far two times of expiry may be apart */
+    static Map<String, String> differences(Map<String, Held> source, Map<String, Held> target, long slackMillis) {
         Map<String, String> found = new TreeMap<>();
         Set<String> keys = new TreeSet<>(source.keySet());
         keys.addAll(target.keySet());
@@ -28,8 +33,12 @@ final class CopyJudge {
                 found.put(key, "is missing in the target");
             } else if (here == null) {
                 found.put(key, "is only in the target");
-            } else if (!here.equals(there)) {
-                found.put(key, difference(here, there));
+            } else {
+                boolean near = Math.abs(here.expires() - there.expires()) <= slackMillis;
+                Held seen = near ? new Held(there.type(), here.expires(), there.elements()) : there;
+                if (!here.equals(seen)) {
+                    found.put(key, difference(here, seen));
+                }
             }
         }
         return found;

@@ -24,6 +24,9 @@ final class CopyJudgement {
     private static final int NAMED = 10_000;
     private static final long ENOUGH_WRITES = 200;
 
+    /** On Redis 6.2 the copier and the judge both add the time that a key has left to a clock, and a busy server stalls in between. */
+    private static final long EXPIRY_SLACK_MILLIS = 250;
+
     private final CopySource source;
     private final CopySide target;
     private final Waiter waiter;
@@ -57,14 +60,15 @@ final class CopyJudgement {
         Map<String, Held> here = new TreeMap<>(CopyContents.of(source.side()));
         Map<String, Held> there = new TreeMap<>(CopyContents.of(target));
         long judged = here.size();
-        Map<String, String> different = new TreeMap<>(CopyJudge.differences(here, there));
+        long slack = source.side().tellsExpiryTimes() ? 0 : EXPIRY_SLACK_MILLIS;
+        Map<String, String> different = new TreeMap<>(CopyJudge.differences(here, there, slack));
         waiter.holdsWithin(
                 () -> {
                     List<String> keys = List.copyOf(different.keySet());
                     Map<String, Held> hereNow = CopyContents.of(source.side(), keys);
                     Map<String, Held> thereNow = CopyContents.of(target, keys);
                     different.clear();
-                    different.putAll(CopyJudge.differences(hereNow, thereNow));
+                    different.putAll(CopyJudge.differences(hereNow, thereNow, slack));
                     there.keySet().removeAll(keys);
                     there.putAll(thereNow);
                     return different.isEmpty();
@@ -97,6 +101,16 @@ final class CopyJudgement {
                     ledger.sums().size(),
                     sums.size(),
                     CopyJudge.some(sums)));
+        }
+    }
+
+    /** Lets the reader look at the target a last time, and adds what it has found. */
+    void ask(Witnesses witnesses) {
+        witnesses.look(target.deployment().primary());
+        Judged read = witnesses.finding();
+        add(read);
+        if (read.judged() < ENOUGH_WRITES) {
+            doubt("the reader saw only " + read.judged() + " values at the target");
         }
     }
 

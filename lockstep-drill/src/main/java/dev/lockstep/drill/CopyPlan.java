@@ -3,15 +3,23 @@ package dev.lockstep.drill;
 import dev.lockstep.drill.CopyDrillSettings.Kind;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.SplittableRandom;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The plan of a copy drill: the kinds of deployments, and which fault strikes when. It depends only on the settings. Each fault waits
  * until the deployments have recovered from the one before.
+ *
+ * @param refusal null if the source allows PSYNC
  */
-record CopyPlan(Kind source, Kind target, List<Strike> strikes) {
+record CopyPlan(
+        Kind source,
+        Kind target,
+        List<Strike> strikes,
+        @Nullable PsyncRefusal refusal) {
 
     /** When a strike comes. */
     enum Moment {
@@ -40,6 +48,7 @@ record CopyPlan(Kind source, Kind target, List<Strike> strikes) {
             boolean killsToo) {}
 
     private static final int MILLIS_PER_STRIKE = 10_000;
+    private static final int BROKEN_FEEDS = 10;
     private static final List<Kind> KINDS = List.of(Kind.STANDALONE, Kind.SENTINEL, Kind.CLUSTER);
 
     CopyPlan {
@@ -48,6 +57,9 @@ record CopyPlan(Kind source, Kind target, List<Strike> strikes) {
 
     static CopyPlan of(CopyDrillSettings settings) {
         SplittableRandom random = new SplittableRandom(settings.seed());
+        if (settings.changes() != null) {
+            return withoutPsync(settings, settings.changes(), random);
+        }
         Kind source;
         Kind target;
         do {
@@ -74,7 +86,42 @@ record CopyPlan(Kind source, Kind target, List<Strike> strikes) {
                     random));
         }
         strikes.sort(Comparator.comparing(Strike::moment).thenComparing(Strike::part));
-        return new CopyPlan(source, target, strikes);
+        return new CopyPlan(source, target, strikes, null);
+    }
+
+    /**
+     * The seeds take turns, so that a few consecutive ones cover every kind of source: even seeds rename PSYNC away, odd ones refuse it by
+     * ACL and have a failover, and every third pair of seeds has a cluster.
+     */
+    private static CopyPlan withoutPsync(
+            CopyDrillSettings settings, CopyDrillSettings.Changes changes, SplittableRandom random) {
+        boolean renamed = settings.seed() % 2 == 0;
+        boolean sharded = Math.floorDiv(settings.seed() - 1, 2) % 3 == 0;
+        List<CopyFault> deck = new ArrayList<>(Collections.nCopies(BROKEN_FEEDS, CopyFault.BREAK_FEED));
+        deck.addAll(List.of(CopyFault.FLUSH_SOURCE, CopyFault.KILL_COPIER));
+        deck.addAll(
+                sharded
+                        ? List.of(CopyFault.MOVE_SOURCE_SLOTS, CopyFault.MOVE_SOURCE_SLOTS)
+                        : List.of(CopyFault.SWAP_SOURCE));
+        if (!renamed) {
+            deck.add(CopyFault.KILL_SOURCE);
+        }
+        // The pauses take half of the duration, and the faults themselves about as long.
+        Duration pause = settings.duration().dividedBy(2L * deck.size());
+        List<Strike> strikes = new ArrayList<>();
+        while (!deck.isEmpty()) {
+            strikes.add(new Strike(
+                    deck.remove(random.nextInt(deck.size())),
+                    Moment.LIVE,
+                    0,
+                    pause.multipliedBy(20L + random.nextInt(160)).dividedBy(100),
+                    Duration.ofMillis(random.nextInt(800)),
+                    random.nextInt(1_000),
+                    false));
+        }
+        Kind single = renamed ? Kind.STANDALONE : Kind.SENTINEL;
+        return new CopyPlan(
+                sharded ? Kind.CLUSTER : single, Kind.STANDALONE, strikes, new PsyncRefusal(changes, renamed));
     }
 
     private static Kind any(SplittableRandom random) {
@@ -105,7 +152,7 @@ record CopyPlan(Kind source, Kind target, List<Strike> strikes) {
         long lasting = switch (fault) {
             case KILL_COPIER -> random.nextInt(800);
             case CUT_COPIER, LOSE_TARGET, REWIND_SOURCE, MOVE_TARGET_SLOTS, MOVE_SOURCE_SLOTS -> 0;
-            case EXCHANGE_SOURCE -> 0;
+            case EXCHANGE_SOURCE, BREAK_FEED, FLUSH_SOURCE, SWAP_SOURCE -> 0;
             case EMPTY_SOURCE -> 1_000L + random.nextInt(4_000);
             case LOSE_SOURCE -> 200L + random.nextInt(800);
             case KILL_SOURCE, KILL_TARGET -> 500L + random.nextInt(2_500);

@@ -101,6 +101,18 @@ public record CopyResult(
                 .count();
     }
 
+    /** How many writes the source acknowledged per second, between the copier's first report and the last write. */
+    static long rate(List<Sample> samples, long lengthNanos) {
+        List<Sample> during =
+                samples.stream().filter(one -> one.atNanos() <= lengthNanos).toList();
+        if (during.size() < 2) {
+            return 0;
+        }
+        Sample first = during.get(0);
+        Sample last = during.get(during.size() - 1);
+        return Math.round((last.writes() - first.writes()) * 1e9 / Math.max(1, last.atNanos() - first.atNanos()));
+    }
+
     /** What all judges found together. */
     long wrong() {
         return findings.stream().mapToLong(Judged::found).sum();
@@ -109,8 +121,13 @@ public record CopyResult(
     /** The result in one sentence. */
     public String headline() {
         String route = source.id() + " to " + target.id();
-        String faults = VerdictTable.number(figures.writes()) + " writes, " + struck.size() + " faults, " + kills.size()
-                + " copiers killed, " + killsInFullCopy() + " of them in the full copy";
+        String rate = "";
+        if (settings.changes() != null) {
+            route += " without PSYNC (" + settings.changes().id() + ")";
+            rate = " (" + VerdictTable.number(rate(samples, lengthNanos)) + " per second)";
+        }
+        String faults = VerdictTable.number(figures.writes()) + " writes" + rate + ", " + struck.size() + " faults, "
+                + kills.size() + " copiers killed, " + killsInFullCopy() + " of them in the full copy";
         return switch (verdict.kind()) {
             case VALID ->
                 "The copy from " + route + " is equal: " + VerdictTable.number(figures.keys()) + " keys after " + faults
@@ -145,6 +162,9 @@ public record CopyResult(
     /** The result as text, with one line for each fault and finding. */
     public String text() {
         StringBuilder text = new StringBuilder(verdict.kind() + "  " + headline() + "\n");
+        if (settings.changes() != null && !servers.isEmpty()) {
+            text.append("  ").append(servers.get(0)).append('\n');
+        }
         struck.forEach(one -> text.append(String.format(
                 Locale.ROOT,
                 "  %7.1f s  %s: %s, while %s%n",

@@ -21,8 +21,10 @@ final class CopySide implements AutoCloseable {
     private final String name;
     private final Kind kind;
     private final LocalDeployment deployment;
+    private final @Nullable PsyncRefusal refusal;
 
-    private CopySide(String name, Kind kind, LocalDeployment deployment) {
+    private CopySide(String name, Kind kind, LocalDeployment deployment, @Nullable PsyncRefusal refusal) {
+        this.refusal = refusal;
         this.name = name;
         this.kind = kind;
         this.deployment = deployment;
@@ -30,6 +32,12 @@ final class CopySide implements AutoCloseable {
 
     /** @param links whether the links between its servers can be cut */
     static CopySide start(String name, Kind kind, boolean links, @Nullable Path serverBin) {
+        return start(name, kind, links, serverBin, null);
+    }
+
+    /** @param refusal null if the servers allow PSYNC */
+    static CopySide start(
+            String name, Kind kind, boolean links, @Nullable Path serverBin, @Nullable PsyncRefusal refusal) {
         LocalRedis plan = switch (kind) {
             case STANDALONE -> LocalRedis.standalone();
             case SENTINEL -> LocalRedis.sentinel().quickDemotion(true);
@@ -39,15 +47,28 @@ final class CopySide implements AutoCloseable {
         if (serverBin != null) {
             plan.serverBin(serverBin);
         }
-        return new CopySide(name, kind, plan.start());
+        if (refusal != null) {
+            refusal.configure(plan, PASSWORD);
+        }
+        return new CopySide(name, kind, plan.start(), refusal);
     }
 
     LocalDeployment deployment() {
         return deployment;
     }
 
-    /** The URI for the copier, with timeouts long enough for a process that has just started on a busy machine. */
+    /** Null if the servers allow PSYNC. */
+    @Nullable
+    PsyncRefusal refusal() {
+        return refusal;
+    }
+
     String uriForCopier() {
+        return refusal == null ? uri() : uri().replace("://:", "://" + PsyncRefusal.USER + ":");
+    }
+
+    /** The URI of the default user, with timeouts long enough for a process that has just started on a busy machine. */
+    String uri() {
         String uri = deployment.uri();
         int name = uri.indexOf('#');
         String address = name < 0 ? uri : uri.substring(0, name);
@@ -70,12 +91,15 @@ final class CopySide implements AutoCloseable {
     /** The servers and their settings that are not defaults, one line each. */
     List<String> description() {
         List<String> lines = new ArrayList<>();
+        int each = deployment.dataNodes().size() / shards() - 1;
+        String replicas = each + (each == 1 ? " replica" : " replicas");
         lines.add(deployment.serverVersion() + ", "
                 + switch (kind) {
                     case STANDALONE -> "one server";
-                    case SENTINEL -> "1 primary, 2 replicas, 3 Sentinels, quorum 2";
-                    case CLUSTER -> "a cluster of 3 shards, each of 1 primary and 1 replica";
-                });
+                    case SENTINEL -> "1 primary, " + replicas + ", 3 Sentinels, quorum 2";
+                    case CLUSTER -> "a cluster of 3 shards, each of 1 primary and " + replicas;
+                }
+                + (refusal == null ? "" : refusal.renamed() ? "; PSYNC is renamed away" : "; an ACL refuses PSYNC"));
         lines.addAll(deployment.nonDefaultSettings());
         return lines;
     }
@@ -120,6 +144,18 @@ final class CopySide implements AutoCloseable {
                         .allMatch(node -> !node.equals(primary)
                                 && "PONG".equals(String.valueOf(node.command("PING")))
                                 && isPrimary(node));
+    }
+
+    /** The keys of a server's database 0 that match a pattern. */
+    static List<String> keys(LocalServer server, String pattern) {
+        return server.command("KEYS", pattern) instanceof List<?> keys
+                ? keys.stream().map(String::valueOf).toList()
+                : List.of();
+    }
+
+    /** Whether the servers can tell the time at which a key expires. Redis 6.2 tells only the time that is left. */
+    boolean tellsExpiryTimes() {
+        return !deployment.serverVersion().contains(" 6.");
     }
 
     /** The slots that a cluster's primary reports as its own. */

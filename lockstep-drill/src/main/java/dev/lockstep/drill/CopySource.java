@@ -5,6 +5,7 @@ import dev.lockstep.drill.CopyPlan.Strike;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.ToLongFunction;
+import org.jspecify.annotations.Nullable;
 
 /** The source of a copy drill, with its writer. A fault can exchange it for another source. */
 final class CopySource implements AutoCloseable {
@@ -20,6 +21,7 @@ final class CopySource implements AutoCloseable {
     private final CopyDrillSettings settings;
     private final Waiter waiter;
     private final List<CopyLedger> ledgers = new CopyOnWriteArrayList<>();
+    private final @Nullable Witnesses witnesses;
     private volatile SideAndWriter now;
     private boolean rewritten;
 
@@ -28,14 +30,16 @@ final class CopySource implements AutoCloseable {
         this.plan = plan;
         this.settings = settings;
         this.waiter = waiter;
+        this.witnesses =
+                plan.refusal() == null ? null : new Witnesses(!plan.refusal().renamed());
         this.now = begin(plan.source());
     }
 
     private SideAndWriter begin(Kind kind) {
-        CopySide side = CopySide.start("source", kind, plan.needsLinks(), settings.serverBin());
+        CopySide side = CopySide.start("source", kind, plan.needsLinks(), settings.serverBin(), plan.refusal());
         try {
-            CopyWorkload workload = new CopyWorkload(side.shards() > 1, settings.seed(), ledgers.size());
-            CopyWriter writer = new CopyWriter(side.uriForCopier(), workload, settings.rate(), waiter);
+            CopyWorkload workload = new CopyWorkload(side.shards() > 1, settings.seed(), ledgers.size(), witnesses);
+            CopyWriter writer = new CopyWriter(side.uri(), workload, settings.rate(), waiter);
             ledgers.add(writer.ledger());
             return new SideAndWriter(side, writer);
         } catch (RuntimeException e) {
@@ -47,6 +51,12 @@ final class CopySource implements AutoCloseable {
     /** The servers that are the source now. */
     CopySide side() {
         return now.side();
+    }
+
+    /** Null if the source allows PSYNC. */
+    @Nullable
+    Witnesses witnesses() {
+        return witnesses;
     }
 
     CopyWriter writer() {
@@ -91,6 +101,9 @@ final class CopySource implements AutoCloseable {
 
     @Override
     public void close() {
+        if (witnesses != null) {
+            witnesses.close();
+        }
         now.close();
     }
 }

@@ -5,6 +5,7 @@ import dev.lockstep.drill.CopyPlan.Strike;
 import dev.lockstep.local.LocalRedisException;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.SyncProgress;
+import io.lettuce.core.cluster.SlotHash;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -16,6 +17,7 @@ final class CopyStriker {
 
     private static final Duration BOUND = Duration.ofSeconds(90);
     private static final int SLOTS = 240;
+    private static final int BUSY_SLOTS = 20;
     private static final int MOVE_TRIES = 50;
     private static final long LOST_BYTES = 1_000;
     private static final long PAUSE_MILLIS = 200;
@@ -24,6 +26,7 @@ final class CopyStriker {
     private final CopySide target;
     private final Copier copier;
     private final EmptySource emptySource;
+    private final KeywiseFaults keywise;
     private final Waiter waiter;
     private final LongConsumer killed;
     private final List<CopyResult.Kill> kills = new ArrayList<>();
@@ -42,6 +45,12 @@ final class CopyStriker {
         this.copier = copier;
         this.waiter = waiter;
         this.emptySource = emptySource;
+        this.keywise = new KeywiseFaults(source, target, waiter);
+    }
+
+    /** Whether the target has followed each flush and swap. */
+    CopyResult.Judged databaseFinding() {
+        return keywise.finding();
     }
 
     /** Every copier that was killed until now. */
@@ -115,6 +124,9 @@ final class CopyStriker {
             case FREEZE_TARGET -> freeze(target, strike);
             case MOVE_TARGET_SLOTS -> move(target, strike.pick());
             case MOVE_SOURCE_SLOTS -> move(source.side(), strike.pick());
+            case BREAK_FEED -> keywise.breakFeed(primary(source.side(), strike.pick()), strike.pick() % 2 == 0);
+            case FLUSH_SOURCE -> keywise.flush(primary(source.side(), strike.pick()));
+            case SWAP_SOURCE -> keywise.swap(primary(source.side(), strike.pick()));
         };
     }
 
@@ -229,13 +241,27 @@ final class CopyStriker {
         return side.label(node) + " for " + DrillSettings.text(strike.lasting());
     }
 
+    private static List<Integer> range(LocalServer primary, int pick) {
+        List<Integer> owned = CopySide.slots(primary);
+        int first = pick * 13 % Math.max(1, owned.size() - SLOTS);
+        return owned.subList(first, Math.min(owned.size(), first + SLOTS));
+    }
+
+    /** Slots of keys other than the fillers, so that a copy key by key has to read keys while they move. */
+    private static List<Integer> busySlots(LocalServer primary) {
+        return CopySide.keys(primary, "[^f]*").stream()
+                .map(SlotHash::getSlot)
+                .distinct()
+                .sorted()
+                .limit(BUSY_SLOTS)
+                .toList();
+    }
+
     private String move(CopySide side, int pick) throws InterruptedException {
         List<LocalServer> primaries = side.deployment().primaries();
         LocalServer from = primaries.get(pick % primaries.size());
         LocalServer to = primaries.get((pick + 1 + pick % (primaries.size() - 1)) % primaries.size());
-        List<Integer> owned = CopySide.slots(from);
-        int first = pick * 13 % Math.max(1, owned.size() - SLOTS);
-        List<Integer> slots = owned.subList(first, Math.min(owned.size(), first + SLOTS));
+        List<Integer> slots = side.refusal() == null ? range(from, pick) : busySlots(from);
         for (int tries = 1; ; tries++) {
             try {
                 side.deployment().moveSlots(from, to, slots).run();

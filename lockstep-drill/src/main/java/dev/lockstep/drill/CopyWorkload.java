@@ -3,6 +3,7 @@ package dev.lockstep.drill;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.SplittableRandom;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Chooses each write to the source of a copy, from a seed alone. The writes are ones that must be neither repeated nor skipped, and
@@ -15,10 +16,11 @@ final class CopyWorkload {
 
     static final String COUNTER = "counter";
     static final String LIST = "list";
+    static final int GROUPS = 24;
+
     private static final String GROUP = "group";
     private static final String CONSUMER = "consumer";
     private static final int CONSUMERS = 3;
-    private static final int GROUPS = 24;
     private static final int OF_A_GROUP = 4;
     private static final int FIELDS = 30;
     private static final int LONGEST_STREAM = 120;
@@ -32,13 +34,20 @@ final class CopyWorkload {
     private final boolean tagged;
     private final int source;
     private final SplittableRandom random;
+    private final @Nullable Witnesses witnesses;
     private long serial;
+
+    CopyWorkload(boolean tagged, long seed, int source) {
+        this(tagged, seed, source, null);
+    }
 
     /**
      * @param tagged whether keys of one group are to share a slot
      * @param source the number of the source within the drill, from 0; sources share some keys, but with different values
+     * @param witnesses null unless the source is copied key by key
      */
-    CopyWorkload(boolean tagged, long seed, int source) {
+    CopyWorkload(boolean tagged, long seed, int source, @Nullable Witnesses witnesses) {
+        this.witnesses = witnesses;
         this.tagged = tagged;
         this.source = source;
         this.random = new SplittableRandom(seed ^ 0x5ca1ab1e ^ ((long) source << 32));
@@ -108,8 +117,32 @@ final class CopyWorkload {
         return 90_000L + random.nextInt(600_000);
     }
 
+    boolean isKeywise() {
+        return witnesses != null;
+    }
+
     CopyWrite next() {
         int group = random.nextInt(GROUPS);
+        return witnesses == null ? usual(group) : keywise(group, witnesses);
+    }
+
+    /** Adds values that a reader can judge, other databases, and PFCOUNT, which changes a key without a keyspace event. */
+    private CopyWrite keywise(int group, Witnesses known) {
+        int dice = random.nextInt(100);
+        if (dice < 15) {
+            return known.next();
+        } else if (dice < 17) {
+            return CopyWrite.of("PFADD").key(key("distinct", group, 0)).words(serial++);
+        } else if (dice < 18) {
+            return CopyWrite.of("PFCOUNT").key(key("distinct", group, 0));
+        } else if (dice < 28 && !tagged) {
+            return (random.nextBoolean() ? ofHashesAndSortedSets(group) : ofExpiries(group))
+                    .inDatabase(1 + random.nextInt(2));
+        }
+        return usual(group);
+    }
+
+    private CopyWrite usual(int group) {
         int dice = random.nextInt(100);
         if (dice < 16) {
             return count(any(COUNTER, group));

@@ -37,6 +37,16 @@ final class CopyWrite {
         return all;
     }
 
+    /** This single write in another database, by a script, so that the connection stays in database 0. */
+    CopyWrite inDatabase(int database) {
+        CopyWrite script = of("EVAL")
+                .words("redis.call('SELECT', ARGV[1]) return redis.call(unpack(ARGV, 2))", 1)
+                .key(someKey())
+                .words(database, name);
+        words.forEach(word -> script.words(word.text()));
+        return script;
+    }
+
     CopyWrite key(String key) {
         words.add(new Word(key, true));
         return this;

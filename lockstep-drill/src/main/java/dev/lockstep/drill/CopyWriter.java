@@ -34,6 +34,8 @@ import org.jspecify.annotations.Nullable;
 final class CopyWriter implements AutoCloseable {
 
     private static final int BATCH = 50;
+    private static final int KEYWISE_BATCH = 200;
+    private static final long LEAST_PAUSE_NANOS = 10_000_000;
     private static final int FIRST_BATCH = 2_000;
     private static final Duration TIMEOUT = Duration.ofSeconds(10);
     private static final long WAIT_SECONDS = 20;
@@ -48,6 +50,7 @@ final class CopyWriter implements AutoCloseable {
     private final Map<String, Exclusive<String, String>> exclusives = new HashMap<>();
     private @Nullable Thread thread;
     private volatile boolean stopped;
+    private volatile boolean behind;
     private volatile boolean mayHaveLost;
     private volatile @Nullable RuntimeException failure;
 
@@ -115,21 +118,28 @@ final class CopyWriter implements AutoCloseable {
 
     private void write() {
         long begun = waiter.clock().getAsLong();
+        long before = ledger.countAcknowledged();
+        int size = workload.isKeywise() ? Math.min(KEYWISE_BATCH, rate / 10) : BATCH;
         try {
-            for (long sent = 0; !stopped; sent += BATCH) {
+            for (long sent = 0; !stopped; sent += size) {
                 turn.acquire();
                 try {
                     List<CopyWrite> batch = new ArrayList<>();
-                    for (int i = 0; i < BATCH; i++) {
+                    for (int i = 0; i < size; i++) {
                         batch.add(workload.next());
                     }
                     sendAll(batch);
                 } finally {
                     turn.release();
                 }
-                long due = begun + (sent + BATCH) * TimeUnit.SECONDS.toNanos(1) / rate;
+                long done = workload.isKeywise() ? ledger.countAcknowledged() - before : sent + size;
+                long due = begun + done * TimeUnit.SECONDS.toNanos(1) / rate;
                 long now = waiter.clock().getAsLong();
-                if (due > now) {
+                if (workload.isKeywise()) {
+                    // This drill is about its rate, so the writer makes up for writes that were refused or missed.
+                    behind = due < now;
+                    TimeUnit.NANOSECONDS.sleep(Math.max(due - now, LEAST_PAUSE_NANOS));
+                } else if (due > now) {
                     TimeUnit.NANOSECONDS.sleep(due - now);
                 } else {
                     begun += now - due; // do not make up for writes missed during an outage
@@ -149,6 +159,13 @@ final class CopyWriter implements AutoCloseable {
         }
         for (int i = 0; i < replies.size(); i++) {
             settle(batch.get(i), replies.get(i));
+        }
+        for (int i = 0; i < replies.size(); i++) {
+            if (workload.isKeywise()
+                    && !batch.get(i).parts().isEmpty()
+                    && replies.get(i).isCompletedExceptionally()) {
+                closeExclusive(batch.get(i).someKey());
+            }
         }
     }
 
@@ -179,6 +196,9 @@ final class CopyWriter implements AutoCloseable {
     private CompletableFuture<?> transaction(CopyWrite write) {
         try {
             Exclusive<String, String> on = exclusive(write.someKey());
+            if (workload.isKeywise()) {
+                return pipelined(on.async(), write);
+            }
             on.sync().multi();
             write.parts().forEach(part -> sent(on.async(), part));
             TransactionResult result = on.sync().exec();
@@ -189,6 +209,17 @@ final class CopyWriter implements AutoCloseable {
             closeExclusive(write.someKey());
             return CompletableFuture.failedFuture(e);
         }
+    }
+
+    /** Spares two round trips. The outcome is less certain, but after a flush the ledger cannot judge sums anyway. */
+    private static CompletableFuture<?> pipelined(RedisAsyncCommands<String, String> on, CopyWrite write) {
+        var unused = on.multi();
+        write.parts().forEach(part -> sent(on, part));
+        return on.exec().toCompletableFuture().thenAccept(result -> {
+            if (result.wasDiscarded()) {
+                throw new RedisCommandExecutionException("discarded");
+            }
+        });
     }
 
     /** Each slot with transactions has one connection, which is kept until it fails. */
@@ -224,6 +255,21 @@ final class CopyWriter implements AutoCloseable {
             } else {
                 ledger.unknown(write);
             }
+        }
+    }
+
+    /** Whether the writer is still making up for missed writes. */
+    boolean isBehind() {
+        return behind;
+    }
+
+    /** Creates the consumer groups again, after a flush. */
+    void renewGroups() throws InterruptedException {
+        rest();
+        try {
+            fill(CopyWorkload.GROUPS);
+        } finally {
+            goOn();
         }
     }
 
