@@ -57,6 +57,8 @@ class DrillCommandTest {
                 " --source sentinel --target standalone --seed 7 --duration 40s",
                 " --target cluster --seed 7 --duration 30s --faults kill-copier,move-source-slots",
                 " --seed 7 --duration 40s --faults empty-source,exchange-source",
+                " --without-psync events --seed 7 --duration 20s",
+                " --without-psync none --seed 7 --duration 20s --rate 500",
                 " --seed 3 --duration 60s --rate 300 --keys 5000 --server-bin /bin/redis-server")) {
             assertThat(command("--workload sync" + line)).isEqualTo("lockstep drill --workload sync" + line);
         }
