@@ -28,7 +28,8 @@ import org.junit.jupiter.params.provider.ValueSource;
 /** What the documents say, held against what there is: links, code, tests, options. */
 class DocumentsTest {
 
-    private static final Pattern LINK = Pattern.compile("\\[([^\\]\\n]*)\\]\\(([^)\\s]+)\\)");
+    private static final Pattern LINK = Pattern.compile("\\[([^\\]]*)\\]\\(([^)\\s]+)\\)");
+        private static final Pattern REFERENCE = Pattern.compile("\\]\\[([a-z-]+)\\]");
     private static final Pattern JAVA = Pattern.compile("```java\\n(.*?)```", Pattern.DOTALL);
     private static final Pattern REGION =
             Pattern.compile("\\n *// \\[readme\\]\\n(.*?)\\n *// \\[/readme\\]", Pattern.DOTALL);
@@ -85,6 +86,22 @@ class DocumentsTest {
         }
         assertThat(seen).isPositive();
         assertThat(broken).isEmpty();
+    }
+
+        /** Markdown shows a definition that shares its line as plain text, and then the link, too. */
+    @Test
+    void everyReferenceIsDefinedOnALineOfItsOwn() {
+        List<String> undefined = new ArrayList<>();
+        for (Path document : Repository.documents()) {
+            String text = CODE_BLOCK.matcher(Repository.read(document)).replaceAll("");
+            REFERENCE
+                    .matcher(text)
+                    .results()
+                    .map(reference -> "[" + reference.group(1) + "]: ")
+                    .filter(start -> text.lines().noneMatch(line -> line.matches(Pattern.quote(start) + "\\S+")))
+                    .forEach(start -> undefined.add(Repository.name(document) + ": " + start));
+        }
+        assertThat(undefined).isEmpty();
     }
 
     private static Set<String> anchors(Path document) {
