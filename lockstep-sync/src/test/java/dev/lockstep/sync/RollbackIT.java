@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.contentOf;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.topology.Deployment;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
@@ -82,6 +83,35 @@ class RollbackIT {
                 Copies.awaitInStep(named, BOUND);
             }
             assertThat(Copies.count(target, "key:")).isZero();
+        }
+    }
+
+        /** A release before this one can make neither of these copies. docs/upgrade.md has the step. */
+    @ParameterizedTest
+    @ValueSource(strings = {"mapped", "key by key"})
+    @EnabledIfSystemProperty(named = "lockstep.older-jar", matches = ".+")
+    void theOlderOneTakesOverOnceTheRecordsAreDeleted(String kind) throws InterruptedException, IOException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            Copies.fill(source, "old:", 100, 10);
+            KeywiseIT.allowAllBut(source, "-psync", "-sync");
+            SyncSettings settings = kind.equals("mapped")
+                    ? Copies.slow(source, target, spool).mapPrefix("old:", "new:")
+                    : Sync.from(Deployment.parse(KeywiseIT.asCopier(source.uri()) + Copies.SLOW))
+                            .to(Deployment.parse(target.uri() + Copies.SLOW))
+                            .spool(spool);
+            Copies.inStep(settings, BOUND).close();
+            Copies.fill(source, "later:", 100, 10);
+
+            if (kind.equals("mapped")) {
+                runOlder(source, target, 1);
+                assertThat(Copies.count(target, "later:")).isZero();
+            }
+            for (Object key : (List<?>) target.primary().command("KEYS", OwnKeys.PREFIX + "*")) {
+                target.primary().command("DEL", String.valueOf(key));
+            }
+            runOlder(source, target, 0);
+            SyncIT.assertEqual(source, target);
         }
     }
 
