@@ -29,7 +29,7 @@ import org.junit.jupiter.params.provider.ValueSource;
 class DocumentsTest {
 
     private static final Pattern LINK = Pattern.compile("\\[([^\\]]*)\\]\\(([^)\\s]+)\\)");
-        private static final Pattern REFERENCE = Pattern.compile("\\]\\[([a-z-]+)\\]");
+    private static final Pattern REFERENCE = Pattern.compile("\\]\\[([a-z-]+)\\]");
     private static final Pattern JAVA = Pattern.compile("```java\\n(.*?)```", Pattern.DOTALL);
     private static final Pattern REGION =
             Pattern.compile("\\n *// \\[readme\\]\\n(.*?)\\n *// \\[/readme\\]", Pattern.DOTALL);
@@ -88,7 +88,7 @@ class DocumentsTest {
         assertThat(broken).isEmpty();
     }
 
-        /** Markdown shows a definition that shares its line as plain text, and then the link, too. */
+    /** Markdown shows a definition that shares its line as plain text, and then the link, too. */
     @Test
     void everyReferenceIsDefinedOnALineOfItsOwn() {
         List<String> undefined = new ArrayList<>();

@@ -21,7 +21,7 @@ final class KeywiseChecks {
         List<CommandWords> needed = new ArrayList<>(List.of(
                 CommandWords.of("PING"),
                 CommandWords.of("INFO"),
-                CommandWords.of("SELECT", "0"),
+                CommandWords.select(0),
                 CommandWords.of("HGETALL", OwnKeys.UNNAMED.records()),
                 CommandWords.of("SCAN", "0"),
                 CommandWords.of("EXISTS", "key"),

@@ -181,7 +181,7 @@ final class NeededRights {
         List<CommandWords> needed = new ArrayList<>(List.of(
                 CommandWords.of("PING"),
                 CommandWords.of("INFO"),
-                CommandWords.of("SELECT", "0"),
+                CommandWords.select(0),
                 CommandWords.of("HGETALL", OwnKeys.UNNAMED.records()),
                 CommandWords.of("REPLCONF", "ACK", "0"),
                 CommandWords.of("PSYNC", "?", "-1")));
@@ -227,7 +227,7 @@ final class NeededRights {
         if (sharded) {
             needed.add(CommandWords.of("CLUSTER", "NODES"));
         } else {
-            needed.add(CommandWords.of("SELECT", "0"));
+            needed.add(CommandWords.select(0));
         }
         if (own.isNamed()) {
             needed.add(CommandWords.of("WATCH", key));

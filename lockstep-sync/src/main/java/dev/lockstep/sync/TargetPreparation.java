@@ -3,6 +3,7 @@ package dev.lockstep.sync;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.KeyText;
+import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.CopyNotes;
 import dev.lockstep.sync.internal.outlet.CopyNotes.Note;
@@ -19,7 +20,6 @@ import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.sync.internal.trouble.SourceLostDataException;
-import dev.lockstep.topology.SlotRange;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
@@ -138,10 +138,7 @@ final class TargetPreparation {
     private Counted count(TargetNodes primaries, int mostPages) throws RetryLaterException, InterruptedException {
         Counted counted = new Counted();
         KeyWalk walk = new KeyWalk(
-                primaries,
-                new KeyWalk.Scope(SlotRange.toSet(List.of(SlotRange.ALL)), context.selection(), -1),
-                KeyWalk.Wanted.ALL,
-                counted);
+                primaries, new KeyWalk.Scope(SlotSets.all(), context.selection(), -1), KeyWalk.Wanted.ALL, counted);
         for (int page = 0; page < mostPages && counted.keys < MOST_COUNTED && walk.page(); page++) {
             // counted adds up the pages
         }
@@ -221,7 +218,7 @@ final class TargetPreparation {
     private void empty(TargetNodes primaries) throws RetryLaterException, InterruptedException {
         ReplicaWait replicated = ReplicaWait.by(primaries, context);
         if (context.own().isNamed()) {
-            new Sweep(primaries, SlotRange.toSet(List.of(SlotRange.ALL)), context.selection()).all(-1);
+            new Sweep(primaries, SlotSets.all(), context.selection()).all(-1);
         } else {
             flush(primaries);
         }

@@ -109,7 +109,7 @@ final class ValueSurvey {
         Map<String, Boolean> doubted =
                 Map.of("string", false, "list", false, "zset", false, "hash", hashes, "set", sets, "stream", streams);
         if (database != 0 && pagesLeft > 0) {
-            node.ask(CommandWords.of("SELECT", Integer.toString(database)));
+            node.ask(CommandWords.select(database));
         }
         String cursor = "0";
         do {

@@ -86,7 +86,7 @@ class RollbackIT {
         }
     }
 
-        /** A release before this one can make neither of these copies. docs/upgrade.md has the step. */
+    /** A release before this one can make neither of these copies. docs/upgrade.md has the step. */
     @ParameterizedTest
     @ValueSource(strings = {"mapped", "key by key"})
     @EnabledIfSystemProperty(named = "lockstep.older-jar", matches = ".+")

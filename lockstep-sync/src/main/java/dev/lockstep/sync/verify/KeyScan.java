@@ -1,8 +1,8 @@
 package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.server.RateLimit;
-import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.KeySlot;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -48,7 +48,7 @@ final class KeyScan {
         }
         SideFacts facts = new SideFacts(side);
         String[] owners = side.owners();
-        scan(SlotRange.toSet(List.of(SlotRange.ALL)), pages);
+        scan(SlotSets.all(), pages);
         long since = side.clock().getAsLong();
         while (true) {
             String[] now = side.owners();

@@ -1,27 +1,17 @@
 package dev.lockstep.sync.internal.apply;
 
-import static dev.lockstep.sync.internal.command.Resp.ascii;
-
-import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.outlet.CopyContext;
-import dev.lockstep.sync.internal.outlet.RestoreCommand;
-import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
-import dev.lockstep.sync.internal.server.Replies;
-import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.source.SourceReader;
 import dev.lockstep.sync.internal.spool.Generation;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import dev.lockstep.topology.internal.KeySlot;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Objects;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -48,11 +38,10 @@ public final class KeyRepair {
     private final DoubtStore store;
     private final SourceReader source;
     private final Shard shard;
-    private final TargetNodes primaries;
     private final CopyContext context;
     private final ArrayDeque<SourceReader.Value> values = new ArrayDeque<>();
     private final List<DatabaseKey> repaired = new ArrayList<>();
-    private final LargeValues large;
+    private final ValueWriter writer;
     private final MappedKeys mapping;
     private boolean tidied;
     private long begunAt;
@@ -80,9 +69,8 @@ public final class KeyRepair {
         this.doubts = doubts;
         this.store = store;
         this.source = source;
-        this.primaries = primaries;
         this.context = context;
-        this.large = new LargeValues(primaries, context.selection());
+        this.writer = new ValueWriter(primaries, context);
         this.mapping = new MappedKeys(source, context.selection());
         this.begunAt = context.now() - AGAIN;
     }
@@ -190,49 +178,13 @@ public final class KeyRepair {
         }
     }
 
-    /** In a pipeline: with a round trip for each key, a distant target falls behind a source that keeps changing such keys. */
     private void put(List<SourceReader.Value> due) throws RetryLaterException, InterruptedException {
-        record Sent(Replies node, CommandWords command, CompletableFuture<Reply> reply) {}
         if (!tidied) {
-            large.removeLeftovers(shard::has);
+            writer.removeLeftovers(shard::has);
             tidied = true;
         }
-        List<Sent> sent = new ArrayList<>();
-        List<SourceReader.Value> tooLarge = new ArrayList<>();
-        int database = 0;
-        for (SourceReader.Value value : due) {
-            CommandWords command = replacing(value);
-            TargetNode primary = primaryOf(value.key());
-            if (large.isTooLarge(primary, command)) {
-                tooLarge.add(value);
-                continue;
-            }
-            Replies node = primary.replies();
-            if (value.key().database() != database) {
-                database = value.key().database();
-                node.ask(CommandWords.of("SELECT", Integer.toString(database))); // if refused, no key may follow
-            }
-            sent.add(new Sent(node, command, node.send(command)));
-        }
-        if (database != 0) {
-            sent.get(0).node().ask(CommandWords.of("SELECT", "0")); // only a single node has several databases
-        }
-        for (Sent each : sent) {
-            each.node().await(each.reply(), each.command());
-        }
-        for (SourceReader.Value value : tooLarge) {
-            large.put(value.key(), Objects.requireNonNull(value.payload()), value.expireAt(), context);
-        }
-    }
-
-    private TargetNode primaryOf(DatabaseKey key) throws RetryLaterException, InterruptedException {
-        return primaries.of(primaries.isSharded() ? KeySlot.of(key.bytes()) : 0);
-    }
-
-    private CommandWords replacing(SourceReader.Value value) {
-        byte[] payload = value.payload();
-        return payload == null
-                ? CommandWords.of(ascii("DEL"), value.key().bytes())
-                : RestoreCommand.of(value.key(), payload, value.expireAt(), context);
+        writer.put(due.stream()
+                .map(value -> new ValueWriter.Value(value.key(), value.payload(), value.expireAt()))
+                .toList());
     }
 }

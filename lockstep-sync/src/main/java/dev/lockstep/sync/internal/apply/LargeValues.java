@@ -71,13 +71,12 @@ public final class LargeValues {
     }
 
     /** Whether a node takes a payload of this length. */
-    public boolean isOnePayload(TargetNode primary, long length) throws RetryLaterException, InterruptedException {
+    boolean isOnePayload(TargetNode primary, long length) throws RetryLaterException, InterruptedException {
         return length <= SURELY_TAKEN || length <= limit(primary);
     }
 
     /** Whether this RESTORE has a payload that the node does not take. False for a shorter command, such as a deletion. */
-    public boolean isTooLarge(TargetNode primary, CommandWords restore)
-            throws RetryLaterException, InterruptedException {
+    boolean isTooLarge(TargetNode primary, CommandWords restore) throws RetryLaterException, InterruptedException {
         return restore.count() > PAYLOAD
                 && !isOnePayload(primary, restore.view(PAYLOAD).remaining());
     }
@@ -106,7 +105,7 @@ public final class LargeValues {
     }
 
     /** As {@link #put(int, byte[], Conversion, long)}, from what the source's DUMP returned. */
-    public void put(DatabaseKey key, byte[] payload, long expireAt, CopyContext context)
+    void put(DatabaseKey key, byte[] payload, long expireAt, CopyContext context)
             throws RetryLaterException, InterruptedException {
         try {
             put(
@@ -125,7 +124,7 @@ public final class LargeValues {
      * @param expireAt milliseconds since 1970; negative if it does not expire
      * @throws OperatorNeededException if no commands can build the value, or the target refuses one
      */
-    public void put(int database, byte[] key, Conversion value, long expireAt)
+    void put(int database, byte[] key, Conversion value, long expireAt)
             throws IOException, RetryLaterException, InterruptedException {
         Part place = new Part(database, KeySlot.of(key), selection.sourceSlot(key));
         TargetNode primary = primaryOf(place.slot());
@@ -134,18 +133,18 @@ public final class LargeValues {
         long limit = limit(primary);
         primary.take(1);
         route.of(0).replies().ask(CommandWords.of("HSET", selection.own().parts(), place.toString(), ""));
-        select(node, 0, database);
+        node.enter(database);
         try {
             node.ask(CommandWords.of(ascii("UNLINK"), part));
             build(primary, part, value, limit);
             rename(node, part, key, expireAt);
         } catch (OperatorNeededException e) {
             primary.drain();
-            select(node, database, 0);
+            node.leave(database);
             remove(place);
             throw SnapshotKeys.named(database, key, e);
         }
-        select(node, database, 0);
+        node.leave(database);
         forget(place);
     }
 
@@ -208,9 +207,9 @@ public final class LargeValues {
 
     private void remove(Part part) throws RetryLaterException, InterruptedException {
         Replies node = primaryOf(part.slot()).replies();
-        select(node, 0, part.database());
+        node.enter(part.database());
         node.ask(CommandWords.of("UNLINK", part.name(selection.own())));
-        select(node, part.database(), 0);
+        node.leave(part.database());
         forget(part);
     }
 
@@ -220,12 +219,5 @@ public final class LargeValues {
 
     private TargetNode primaryOf(int slot) throws RetryLaterException, InterruptedException {
         return route.of(route.isSharded() ? slot : 0);
-    }
-
-    private static void select(Replies node, int selected, int database)
-            throws RetryLaterException, InterruptedException {
-        if (selected != database) {
-            node.ask(CommandWords.of("SELECT", Integer.toString(database)));
-        }
     }
 }

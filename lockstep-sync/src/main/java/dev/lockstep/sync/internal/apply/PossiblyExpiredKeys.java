@@ -163,12 +163,12 @@ public final class PossiblyExpiredKeys {
             last = each.getValue();
             if (each.getKey().database() != database) {
                 database = each.getKey().database();
-                last.send(CommandWords.of("SELECT", Integer.toString(database)));
+                last.send(CommandWords.select(database));
             }
             replies.add(last.send(question.apply(each.getKey())));
         }
         if (database != 0 && last != null) {
-            last.send(CommandWords.of("SELECT", "0")); // there are several databases on a single node only
+            last.send(CommandWords.select(0)); // there are several databases on a single node only
         }
         return replies;
     }

@@ -58,6 +58,10 @@ public final class CommandWords {
         return new CommandWords(data, bounds);
     }
 
+    public static CommandWords select(int database) {
+        return of("SELECT", Integer.toString(database));
+    }
+
     public int count() {
         return bounds.length / 2;
     }

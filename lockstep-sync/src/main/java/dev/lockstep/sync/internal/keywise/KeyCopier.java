@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.keywise;
 
+import dev.lockstep.sync.internal.apply.ValueWriter;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.keywise.ValueReader.Value;
 import dev.lockstep.sync.internal.outlet.CopyContext;
@@ -102,12 +103,13 @@ final class KeyCopier {
 
     private void put(List<Value> values, boolean marked, Outcome outcome)
             throws RetryLaterException, InterruptedException {
-        List<Value> due = new ArrayList<>();
+        List<ValueWriter.Value> due = new ArrayList<>();
         long bytes = 0;
         for (Value value : values) {
             boolean differs = differs(value, outcome);
-            if (differs) {
-                due.add(value);
+            if (differs && belongsInTarget(value)) {
+                due.add(new ValueWriter.Value(
+                        context.selection().atTarget(value.key()), value.payload(), value.expireAt()));
             }
             // A key that has changed and changed back may have been compared in between.
             if ((differs || marked) && context.touched().isHeard()) {
@@ -151,5 +153,18 @@ final class KeyCopier {
             outcome.changed().add(value.key());
         }
         return change != Digests.Change.NONE;
+    }
+
+    /** @throws OperatorNeededException if the key exists, and the target lacks its database */
+    private boolean belongsInTarget(Value value) {
+        if (!context.selection().takesAtSource(value.key())) {
+            return false;
+        }
+        DatabaseKey there = context.selection().atTarget(value.key());
+        if (there.database() >= context.databases() && value.payload() != null) {
+            throw new OperatorNeededException("The source has the " + there + ", and the target has only "
+                    + context.databases() + " databases. Choose some with --databases, or another target");
+        }
+        return there.database() < context.databases();
     }
 }

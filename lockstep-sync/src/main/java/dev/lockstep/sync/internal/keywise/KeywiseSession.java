@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.keywise;
 
+import dev.lockstep.sync.internal.apply.ValueWriter;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.CopyNotes;
@@ -100,7 +101,7 @@ final class KeywiseSession implements AutoCloseable {
         wasLive = guard.check();
         evictions.begin();
         records.begin(source);
-        writer.removeLeftovers();
+        writer.removeLeftovers(slot -> true);
         coverage.mend();
         look();
         lastRoundBeganAt = context.now();

@@ -2,10 +2,10 @@ package dev.lockstep.sync.internal.keywise;
 
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.outlet.KeyWalk;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import dev.lockstep.topology.SlotRange;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -48,7 +48,7 @@ final class Round {
         source.lookAtSlots();
         this.movesBefore = source.moves();
         this.beganAtRest = source.isAtRest();
-        this.ofTarget = walk(target, SlotRange.toSet(List.of(SlotRange.ALL)), selection, atTarget);
+        this.ofTarget = walk(target, SlotSets.all(), selection, atTarget);
         this.ofSource = new SourceScan(source, source.databases(), selection.atSource());
     }
 

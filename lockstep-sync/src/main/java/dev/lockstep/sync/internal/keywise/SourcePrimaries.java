@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.keywise;
 
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.outlet.TargetTopology;
 import dev.lockstep.sync.internal.server.ExpiryTimes;
 import dev.lockstep.sync.internal.server.Pipeline;
@@ -15,7 +16,6 @@ import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
-import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.TopologyWatcher;
 import dev.lockstep.topology.internal.InfoText;
 import dev.lockstep.topology.internal.KeySlot;
@@ -255,7 +255,7 @@ final class SourcePrimaries implements AutoCloseable {
     /** The slots that a primary owns; all if the source has none. */
     BitSet slotsOf(Primary primary) {
         SlotView view = views.get(primary);
-        return view == null ? SlotRange.toSet(List.of(SlotRange.ALL)) : view.owned();
+        return view == null ? SlotSets.all() : view.owned();
     }
 
     @Override
@@ -289,7 +289,7 @@ final class SourcePrimaries implements AutoCloseable {
         private void select(int next) {
             if (next != database) {
                 database = next;
-                selects.add(pipeline.add(CommandWords.of("SELECT", Integer.toString(next))));
+                selects.add(pipeline.add(CommandWords.select(next)));
             }
         }
 

@@ -41,11 +41,7 @@ final class ValueReader {
      * @param slack by how many milliseconds another reading of that time may differ
      */
     @SuppressWarnings("ArrayRecordComponent") // nobody compares values
-    record Value(DatabaseKey key, String shard, byte @Nullable [] payload, long expireAt, long slack) {
-        Value under(DatabaseKey other) {
-            return new Value(other, shard, payload, expireAt, slack);
-        }
-    }
+    record Value(DatabaseKey key, String shard, byte @Nullable [] payload, long expireAt, long slack) {}
 
     /**
      * @param asking whether the primary only imports the key's slot

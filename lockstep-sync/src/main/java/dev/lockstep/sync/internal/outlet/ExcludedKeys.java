@@ -2,9 +2,9 @@ package dev.lockstep.sync.internal.outlet;
 
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import dev.lockstep.topology.SlotRange;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -25,7 +25,7 @@ public final class ExcludedKeys implements KeyWalk.Step {
     public static void release(TargetNodes primaries, Selection before, CopyContext context)
             throws RetryLaterException, InterruptedException {
         ExcludedKeys keys = new ExcludedKeys(context.selection());
-        KeyWalk.Scope scope = new KeyWalk.Scope(SlotRange.toSet(List.of(SlotRange.ALL)), before, -1);
+        KeyWalk.Scope scope = new KeyWalk.Scope(SlotSets.all(), before, -1);
         new KeyWalk(primaries, scope, KeyWalk.Wanted.ALL, keys).run();
         if (keys.example != null) {
             context.leftOut()

@@ -39,9 +39,9 @@ public final class GraceRemoval {
         for (Map.Entry<Place, List<byte[]>> each : keys.entrySet()) {
             Replies node = each.getKey().primary().replies();
             int database = each.getKey().database();
-            KeyWalk.select(node, database);
+            node.enter(database);
             Sweep.trueTimes(node, each.getKey().primary(), each.getValue());
-            KeyWalk.leave(node, database);
+            node.leave(database);
         }
         return !left.isEmpty();
     }

@@ -106,7 +106,7 @@ public final class KeyWalk {
 
     private void take(Place place) throws RetryLaterException, InterruptedException {
         Replies node = place.primary().replies();
-        select(node, place.database());
+        node.enter(place.database());
         List<Reply> page = Replies.elements(node.ask(CommandWords.of("SCAN", cursor, "COUNT", "1000")));
         cursor = String.valueOf(Replies.text(page.get(0)));
         List<byte[]> keys = new ArrayList<>();
@@ -117,22 +117,9 @@ public final class KeyWalk {
             }
         }
         step.take(node, place.primary(), place.database(), keys);
-        leave(node, place.database());
+        node.leave(place.database());
         if (cursor.equals("0")) {
             left.remove();
-        }
-    }
-
-    /** A connection has database 0 selected, and {@link #leave} restores that. */
-    static void select(Replies node, int database) throws RetryLaterException, InterruptedException {
-        if (database != 0) {
-            node.ask(CommandWords.of("SELECT", Integer.toString(database)));
-        }
-    }
-
-    static void leave(Replies node, int database) throws RetryLaterException, InterruptedException {
-        if (database != 0) {
-            node.ask(CommandWords.of("SELECT", "0"));
         }
     }
 

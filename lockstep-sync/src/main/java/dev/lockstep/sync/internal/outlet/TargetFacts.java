@@ -49,13 +49,13 @@ record TargetFacts(TargetShape shape, @Nullable RdbFormat format, HashKey hashKe
         int missing = MOST_DATABASES;
         while (missing - there > 1) {
             int next = there < 16 && missing > 16 ? 16 : (there + missing) >>> 1;
-            if (node.askOrError(CommandWords.of("SELECT", Integer.toString(next - 1))) instanceof Reply.Failure) {
+            if (node.askOrError(CommandWords.select(next - 1)) instanceof Reply.Failure) {
                 missing = next;
             } else {
                 there = next;
             }
         }
-        node.ask(CommandWords.of("SELECT", "0"));
+        node.ask(CommandWords.select(0));
         return there;
     }
 

@@ -24,6 +24,9 @@ public final class Replies {
     private static final CommandWords MULTI = CommandWords.of("MULTI");
     private static final CommandWords EXEC = CommandWords.of("EXEC");
 
+    /** How often within the patience {@link #awaitWhileMoving} looks at the connection. */
+    private static final int LOOKS = 10;
+
     private final ServerLink link;
     private final Duration patience;
 
@@ -48,6 +51,19 @@ public final class Replies {
     /** Sends a command and waits for its reply. */
     public Reply ask(CommandWords command) throws RetryLaterException, InterruptedException {
         return await(send(command), command);
+    }
+
+    /** Selects a database. A connection has database 0 selected, and {@link #leave} restores that. */
+    public void enter(int database) throws RetryLaterException, InterruptedException {
+        if (database != 0) {
+            ask(CommandWords.select(database));
+        }
+    }
+
+    public void leave(int database) throws RetryLaterException, InterruptedException {
+        if (database != 0) {
+            ask(CommandWords.select(0));
+        }
     }
 
     /** Sends commands in one transaction, and waits for their replies. */
@@ -102,9 +118,9 @@ public final class Replies {
 
     /** As {@link #awaitOrError}, but waits for as long as bytes move, since a large value may need longer than any timeout. */
     Reply awaitWhileMoving(CompletableFuture<Reply> reply) throws RetryLaterException, InterruptedException {
-        for (long left = patience.toNanos(); left > 0; left = patience.toNanos() - link.stillFor()) {
+        for (int still = 0; still < LOOKS; still = link.hasMoved() ? 0 : still + 1) {
             try {
-                return reply.get(left, TimeUnit.NANOSECONDS);
+                return reply.get(patience.toNanos() / LOOKS, TimeUnit.NANOSECONDS);
             } catch (TimeoutException e) {
                 // the loop looks whether bytes have moved meanwhile
             } catch (ExecutionException e) {

@@ -16,6 +16,7 @@ import io.netty.util.ReferenceCountUtil;
 import java.util.ArrayDeque;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -63,7 +64,7 @@ public final class ServerLink {
     private @Nullable Consumer<ByteBuf> raw;
     private @Nullable String trouble;
     private volatile boolean lost;
-    private volatile long movedAt = System.nanoTime();
+    private final AtomicBoolean moved = new AtomicBoolean();
 
     /** Outstanding replies, and their receiver. */
     private static final class Expected {
@@ -108,9 +109,9 @@ public final class ServerLink {
         return lost;
     }
 
-    /** The nanoseconds since bytes last arrived, or a piece of a long write left. */
-    long stillFor() {
-        return System.nanoTime() - movedAt;
+    /** Whether bytes have arrived, or a piece of a long write has left, since the last call. */
+    boolean hasMoved() {
+        return moved.getAndSet(false);
     }
 
     /** A buffer to write requests into, for {@link #send}. */
@@ -207,7 +208,7 @@ public final class ServerLink {
             expected.add(replies);
         }
         while (requests.readableBytes() > PIECE) {
-            channel.write(requests.readRetainedSlice(PIECE)).addListener(left -> movedAt = System.nanoTime());
+            channel.write(requests.readRetainedSlice(PIECE)).addListener(left -> moved.set(true));
         }
         channel.writeAndFlush(requests);
     }
@@ -226,7 +227,7 @@ public final class ServerLink {
     }
 
     private void arrived(ByteBuf bytes) {
-        movedAt = System.nanoTime();
+        moved.set(true);
         try {
             while (bytes.isReadable() && !lost) {
                 if (raw != null) {

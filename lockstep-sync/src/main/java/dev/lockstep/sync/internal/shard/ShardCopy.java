@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.shard;
 import dev.lockstep.sync.internal.apply.KeysInDoubt;
 import dev.lockstep.sync.internal.custody.Custody;
 import dev.lockstep.sync.internal.custody.SlotTakeover;
+import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.outlet.Sweep;
@@ -16,10 +17,8 @@ import dev.lockstep.sync.internal.trouble.DivergenceException;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.sync.internal.trouble.SlotsMovedException;
-import dev.lockstep.topology.SlotRange;
 import java.io.IOException;
 import java.util.BitSet;
-import java.util.List;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Supplier;
@@ -301,8 +300,6 @@ public final class ShardCopy implements Runnable {
 
     /** The slots that are the lane's now; all if the source has none. */
     private BitSet bits() {
-        return sharding == null
-                ? SlotRange.toSet(List.of(SlotRange.ALL))
-                : sharding.custody().slots(lane);
+        return sharding == null ? SlotSets.all() : sharding.custody().slots(lane);
     }
 }

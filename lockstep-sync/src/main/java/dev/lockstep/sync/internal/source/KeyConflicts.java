@@ -108,11 +108,11 @@ public final class KeyConflicts {
     /** Asks in one pipeline, and leaves database 0 selected. */
     private static List<Reply> in(Replies node, int database, List<CommandWords> questions)
             throws RetryLaterException, InterruptedException {
-        CommandWords select = CommandWords.of("SELECT", Integer.toString(database));
+        CommandWords select = CommandWords.select(database);
         CompletableFuture<Reply> selected = node.send(select);
         List<CompletableFuture<Reply>> asked =
                 questions.stream().map(node::send).toList();
-        node.send(CommandWords.of("SELECT", "0"));
+        node.send(CommandWords.select(0));
         node.await(selected, select);
         List<Reply> told = new ArrayList<>();
         for (int i = 0; i < asked.size(); i++) {

@@ -64,7 +64,7 @@ public final class SourceReader implements AutoCloseable {
             for (DatabaseKey key : some) {
                 if (key.database() != database) {
                     database = key.database();
-                    queued.add(node.send(CommandWords.of("SELECT", Integer.toString(database))));
+                    queued.add(node.send(CommandWords.select(database)));
                 }
                 queued.add(node.send(CommandWords.of("MULTI")));
                 queued.add(node.send(command("DUMP", key)));
@@ -76,7 +76,7 @@ public final class SourceReader implements AutoCloseable {
                 asked.add(node.send(CommandWords.of("EXEC")));
             }
             if (database != 0) {
-                queued.add(node.send(CommandWords.of("SELECT", "0")));
+                queued.add(node.send(CommandWords.select(0)));
             }
             for (CompletableFuture<Reply> each : queued) {
                 node.await(each, CommandWords.of("DUMP"));
@@ -114,10 +114,10 @@ public final class SourceReader implements AutoCloseable {
             field.duplicate().get(name);
             words.add(name);
         }
-        CompletableFuture<Reply> selected = node.send(CommandWords.of("SELECT", Integer.toString(key.database())));
+        CompletableFuture<Reply> selected = node.send(CommandWords.select(key.database()));
         CompletableFuture<Reply> values = node.send(CommandWords.of(words.toArray(byte[][]::new)));
         if (key.database() != 0) {
-            node.send(CommandWords.of("SELECT", "0"));
+            node.send(CommandWords.select(0));
         }
         return node.awaitOrError(selected, CommandWords.of("SELECT")) instanceof Reply.Status
                 && node.awaitOrError(values, CommandWords.of("HMGET")) instanceof Reply.Many many
@@ -136,12 +136,12 @@ public final class SourceReader implements AutoCloseable {
         for (DatabaseKey key : keys) {
             if (key.database() != database) {
                 database = key.database();
-                node.send(CommandWords.of("SELECT", Integer.toString(database)));
+                node.send(CommandWords.select(database));
             }
             sizes.add(node.send(CommandWords.of(ascii("MEMORY"), ascii("USAGE"), key.bytes())));
         }
         if (database != 0) {
-            node.send(CommandWords.of("SELECT", "0"));
+            node.send(CommandWords.select(0));
         }
         List<DatabaseKey> some = new ArrayList<>();
         long sum = 0;

@@ -4,6 +4,7 @@ import dev.lockstep.sync.internal.command.StreamBytes;
 import dev.lockstep.topology.ReplicationInfo;
 import io.netty.buffer.ByteBuf;
 import java.io.IOException;
+import java.nio.channels.ClosedChannelException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -177,6 +178,9 @@ public final class Generation {
                         replace(record.withSnapshot(arrived.length()));
                     }
                 }
+            } catch (ClosedChannelException e) {
+                // The copy has released the snapshot meanwhile, or has ended. It then needs none, or asks for a new
+                // one.
             } catch (IOException e) {
                 LOG.warn("The snapshot in {} will not outlast this process: {}", folder, e.toString());
             }

@@ -1,11 +1,9 @@
-package dev.lockstep.sync.internal.keywise;
+package dev.lockstep.sync.internal.apply;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
-import dev.lockstep.sync.internal.apply.LargeValues;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.keywise.ValueReader.Value;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.RestoreCommand;
 import dev.lockstep.sync.internal.outlet.TargetNode;
@@ -23,9 +21,23 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.function.IntPredicate;
+import org.jspecify.annotations.Nullable;
 
-/** Puts values in place at the target, and deletes the keys that have none. Confined to one thread. */
-final class ValueWriter {
+/** Puts whole values in place at the target, and deletes the keys that have none. Confined to one thread. */
+public final class ValueWriter {
+    /* The values go in pipelines: with a round trip for each key, a distant target falls behind a source that keeps changing them. */
+
+    /** A rewritten value can be far larger than the one that was read, so the reader's limit does not suffice. */
+    private static final long TOGETHER_BYTES = 32L << 20;
+
+    /**
+     * @param key as the target names it
+     * @param payload as the source's DUMP gives it; null if there is no such key
+     * @param expireAt milliseconds since 1970; -1 if it does not expire
+     */
+    @SuppressWarnings("ArrayRecordComponent") // nobody compares values
+    public record Value(DatabaseKey key, byte @Nullable [] payload, long expireAt) {}
 
     private record Write(DatabaseKey key, TargetNode primary, CommandWords command) {}
 
@@ -33,54 +45,52 @@ final class ValueWriter {
     private final CopyContext context;
     private final LargeValues large;
 
-    ValueWriter(TargetNodes target, CopyContext context) {
+    public ValueWriter(TargetNodes target, CopyContext context) {
         this.target = target;
         this.context = context;
         this.large = new LargeValues(target, context.selection());
     }
 
-    /** Removes the parts of large values that an earlier session has left. */
-    void removeLeftovers() throws RetryLaterException, InterruptedException {
-        large.removeLeftovers(slot -> true);
+    /** Removes the parts of large values that an earlier attempt has left in these slots of the source. */
+    public void removeLeftovers(IntPredicate slots) throws RetryLaterException, InterruptedException {
+        large.removeLeftovers(slots);
     }
 
     /** Returns when the target has answered all, so that no later value of a key can overtake these. */
-    void put(List<Value> values) throws RetryLaterException, InterruptedException {
+    public void put(List<Value> values) throws RetryLaterException, InterruptedException {
         Map<Integer, List<Write>> byDatabase = new TreeMap<>();
-        for (Value read : values) {
-            if (!context.selection().takesAtSource(read.key())) {
+        long bytes = 0;
+        for (Value value : values) {
+            Write write =
+                    new Write(value.key(), target.of(KeySlot.of(value.key().bytes())), replacing(value));
+            if (large.isTooLarge(write.primary(), write.command())) {
+                large.put(value.key(), Objects.requireNonNull(value.payload()), value.expireAt(), context);
                 continue;
             }
-            Value value = read.under(context.selection().atTarget(read.key()));
-            if (value.key().database() < context.databases()) {
-                Write write =
-                        new Write(value.key(), target.of(KeySlot.of(value.key().bytes())), replacing(value));
-                if (large.isTooLarge(write.primary(), write.command())) {
-                    large.put(value.key(), Objects.requireNonNull(value.payload()), value.expireAt(), context);
-                } else {
-                    byDatabase
-                            .computeIfAbsent(value.key().database(), none -> new ArrayList<>())
-                            .add(write);
-                }
-            } else if (value.payload() != null) {
-                throw new OperatorNeededException("The source has the " + value.key() + ", and the target has only "
-                        + context.databases() + " databases. Choose some with --databases, or another target");
+            byDatabase
+                    .computeIfAbsent(value.key().database(), none -> new ArrayList<>())
+                    .add(write);
+            bytes += write.command().bytes();
+            if (bytes >= TOGETHER_BYTES) {
+                send(byDatabase);
+                byDatabase.clear();
+                bytes = 0;
             }
         }
+        send(byDatabase);
+    }
+
+    private void send(Map<Integer, List<Write>> byDatabase) throws RetryLaterException, InterruptedException {
+        // Only a single node has several databases. If it refuses one, no key may follow.
+        Replies single = target.of(0).replies();
         for (Map.Entry<Integer, List<Write>> each : byDatabase.entrySet()) {
-            // Only a single node has several databases. If it refuses one, no key may follow.
-            Replies single = target.of(0).replies();
-            if (each.getKey() != 0) {
-                single.ask(CommandWords.of("SELECT", each.getKey().toString()));
-            }
-            putSelected(each.getValue());
-            if (each.getKey() != 0) {
-                single.ask(CommandWords.of("SELECT", "0"));
-            }
+            single.enter(each.getKey());
+            sendSelected(each.getValue());
+            single.leave(each.getKey());
         }
     }
 
-    private void putSelected(List<Write> writes) throws RetryLaterException, InterruptedException {
+    private void sendSelected(List<Write> writes) throws RetryLaterException, InterruptedException {
         record Batch(Pipeline pipeline, List<DatabaseKey> keys) {}
         Map<TargetNode, Batch> batches = new HashMap<>();
         for (Write write : writes) {
