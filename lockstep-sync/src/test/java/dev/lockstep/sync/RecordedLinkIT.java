@@ -184,8 +184,14 @@ class RecordedLinkIT {
     void theValueOfAModuleThatTheTargetLacksIsNamed() throws Exception {
         PlayedLink link = PlayedLink.recorded("/redis-8.8-module.psync");
         try (Between between = playing(link)) {
-            try (Sync sync = through(between).start()) {
-                assertStops(sync, "key 'mod'", "the type 'test__rdb' of a module", "--exclude");
+            String[] words = {"key 'mod'", "the type 'test__rdb' of a module", "--exclude"};
+            if (Releases.knows(
+                    target, "XNACK")) { // no value can be too new for this target, so sync does not look ahead
+                try (Sync sync = through(between).start()) {
+                    assertStops(sync, words);
+                }
+            } else {
+                refusedBeforeTheCopy(through(between), words);
             }
             try (Sync sync = Copies.inStep(through(between).exclude("mod"), BOUND)) {
                 link.sendCommands(source.primary());

@@ -24,10 +24,6 @@ import java.util.function.BiPredicate;
 /** Reads the keys of a snapshot from its beginning, without copying them. */
 public final class SnapshotKeys {
 
-    private static final String NO_VECTOR_SETS =
-            "it is a vector set, and the target lacks that type or reads only its older form."
-                    + " Leave the key out with --exclude, or choose another target.";
-
     private final SnapshotBytes snapshot;
 
     public SnapshotKeys(SnapshotBytes snapshot) {
@@ -75,12 +71,11 @@ public final class SnapshotKeys {
     /**
      * Fails at the first value that the target cannot hold. Waits for the whole snapshot, unless its form has no such value.
      *
-     * @param vectorSets whether the target reads those of a newer release
      * @param copied whether a key of a database is to be copied
      * @throws OperatorNeededException names the key
      */
     public void requireAllCross(
-            RdbFormat target, boolean vectorSets, Set<Loss> allowed, BiPredicate<Integer, byte[]> copied)
+            RdbFormat target, ModuleTrial modules, Set<Loss> allowed, BiPredicate<Integer, byte[]> copied)
             throws IOException, InterruptedException, RetryLaterException {
         RdbSplitter keys = walk();
         RdbSplitter.Item item = keys.next();
@@ -89,18 +84,23 @@ public final class SnapshotKeys {
         }
         for (; item != RdbSplitter.Item.END; item = keys.next()) {
             RestoreStamp stamp = RestoreStamp.of(keys.value().type(), target);
-            boolean unreadable = !vectorSets && "vectorset".equals(keys.value().moduleType());
-            if (!unreadable && !keys.value().mayBeRefused(stamp)) {
+            String module = keys.value().moduleType();
+            String untried = module == null || modules.hasTried(module) ? null : module;
+            if (untried == null && !keys.value().mayBeRefused(stamp)) {
                 continue;
             }
             if (item == RdbSplitter.Item.FUNCTION) {
                 throw DumpPayload.librariesRefused(stamp);
             }
             if (!isOwn(keys.db(), keys.key()) && copied.test(keys.db(), copy(keys.key()))) {
-                if (unreadable) {
-                    throw named(keys.db(), copy(keys.key()), new OperatorNeededException(NO_VECTOR_SETS));
+                try {
+                    Conversion value = keys.value().conversion(target, allowed);
+                    if (untried != null) {
+                        modules.run(untried, value);
+                    }
+                } catch (OperatorNeededException e) {
+                    throw named(keys.db(), copy(keys.key()), e);
                 }
-                conversion(keys, target, allowed);
             }
         }
     }
@@ -134,11 +134,9 @@ public final class SnapshotKeys {
             if (keys.value().from() == place) {
                 String named = "key '" + shown(keys.key()) + "' (database " + keys.db() + "): " + refusal;
                 String type = keys.value().moduleType();
-                // That is all that a server says about a module that it lacks.
-                return type == null || !refusal.contains("Bad data format")
+                return type == null || !ModuleTrial.isUnreadable(refusal)
                         ? named
-                        : named + ". The value has the type '" + type + "' of a module. Load that module at the"
-                                + " target, in the source's version, or leave the key out with --exclude.";
+                        : named + ". " + ModuleTrial.advice(type);
             }
         }
         return "what stands at byte " + place + ": " + refusal;

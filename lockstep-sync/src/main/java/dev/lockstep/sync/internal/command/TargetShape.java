@@ -20,11 +20,6 @@ public record TargetShape(boolean sharded, int databases, Set<ReplicatedCommand>
         return !unknown.contains(command);
     }
 
-    /** Redis 8.0 has vector sets, but does not read the form in which 8.2, the release of XDELEX, and later ones save them. */
-    public boolean readsNewerVectorSets() {
-        return knows(ReplicatedCommand.VADD) && knows(ReplicatedCommand.XDELEX);
-    }
-
     /** The slot of a key; the same for all if the target is not sharded. */
     int slot(CommandWords words, int place) {
         return sharded ? words.slot(place) : 0;

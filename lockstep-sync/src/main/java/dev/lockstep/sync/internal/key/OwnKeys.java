@@ -14,6 +14,7 @@ import java.util.List;
  * {TAG}:copy:N       only within one transaction       CrossSlots
  * {TAG}:part         a large value while it is built   LargeValues, in the database of the value
  * {TAG of 0}:parts   which of these there are          LargeValues
+ * {TAG of 0}:trial   expires as it is written          ModuleTrial
  * {TAG of 0}:lanes   phase and position of each shard  TargetStore, for ShardRecordWriter
  *                    which keys, and from where        TargetStore
  *                    the register of named copies      CopyRegister, in the unnamed key
@@ -70,6 +71,10 @@ public record OwnKeys(String name) {
 
     public String parts() {
         return checkpoints(0) + ":parts";
+    }
+
+    public String trial() {
+        return checkpoints(0) + ":trial";
     }
 
     /** All that outlast a transaction in a target that is not sharded. */

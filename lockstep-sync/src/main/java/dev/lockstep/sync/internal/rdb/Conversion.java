@@ -113,7 +113,7 @@ public final class Conversion {
     }
 
     /** The whole payload. */
-    byte[] bytes() throws IOException, InterruptedException, RetryLaterException {
+    public byte[] bytes() throws IOException, InterruptedException, RetryLaterException {
         ByteBuffer whole = ByteBuffer.allocate(Math.toIntExact(length()));
         writeTo((data, length) -> whole.put(data, 0, length));
         return whole.array();

@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.shard;
 import dev.lockstep.sync.internal.apply.DoubtStore;
 import dev.lockstep.sync.internal.apply.KeysInDoubt;
 import dev.lockstep.sync.internal.apply.LargeValues;
+import dev.lockstep.sync.internal.apply.ModuleTrial;
 import dev.lockstep.sync.internal.apply.SnapshotCopy;
 import dev.lockstep.sync.internal.apply.SnapshotKeys;
 import dev.lockstep.sync.internal.key.DatabaseKey;
@@ -99,7 +100,7 @@ final class FullCopy {
             new SnapshotKeys(snapshot)
                     .requireAllCross(
                             context.targetFormat(),
-                            context.shape().readsNewerVectorSets(),
+                            new ModuleTrial(session.primaries(), context.selection()),
                             context.losses(),
                             (database, key) -> slots.get(KeySlot.of(key))
                                     && context.selection().takesAtSource(DatabaseKey.of(database, key)));
