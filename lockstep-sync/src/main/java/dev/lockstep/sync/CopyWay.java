@@ -53,7 +53,7 @@ record CopyWay(Kind kind, String refusal) {
 
     /** What stands in the way of a copy by PSYNC; null if nothing does, or the copy is made key by key. */
     @Nullable
-    Finding obstacle() {
+    Finding obstacle(OwnKeys own) {
         return switch (kind) {
             case REPLICA, KEYWISE -> null;
             case REPLICA_BEGUN ->
@@ -61,7 +61,7 @@ record CopyWay(Kind kind, String refusal) {
                         Weight.FAILS,
                         "This copy was begun by PSYNC, which the source refuses now (" + refusal + ")",
                         "Allow it again. Or, for a copy key by key, which promises less, delete the keys of the target that"
-                                + " begin with " + OwnKeys.PREFIX);
+                                + " begin with " + own.prefix());
             case WRONG_NAME ->
                 new Finding(
                         Weight.FAILS,

@@ -15,9 +15,10 @@ import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
 import io.netty.channel.EventLoopGroup;
-import java.util.ArrayList;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -35,7 +36,7 @@ record KnownDeployment(
         DeploymentIdentity identity,
         Set<String> histories,
         CopyRecord memory,
-        List<CopyRecord> copies,
+        Map<OwnKeys, CopyRecord> copies,
         CopyRegister.Listed listed) {
 
     private static final Logger LOG = LoggerFactory.getLogger(KnownDeployment.class);
@@ -60,17 +61,17 @@ record KnownDeployment(
             }
             CopyRegister.Listed listed =
                     CopyRegister.Listed.of(records, own.isNamed() ? probe.ask("GET", OwnKeys.UNNAMED.owner()) : null);
-            List<CopyRecord> copies = new ArrayList<>(List.of(CopyRecord.of(records)));
+            Map<OwnKeys, CopyRecord> copies = new LinkedHashMap<>();
+            copies.put(OwnKeys.UNNAMED, CopyRecord.of(records, OwnKeys.UNNAMED));
             for (String name : listed.entries().keySet()) {
-                copies.add(CopyRecord.of(probe.ask("HGETALL", new OwnKeys(name).records())));
+                OwnKeys its = new OwnKeys(name);
+                copies.put(its, CopyRecord.of(probe.ask("HGETALL", its.records()), its));
             }
             String nodes = deployment.mode() == Deployment.Mode.CLUSTER ? probe.text("CLUSTER", "NODES") : "";
             return new KnownDeployment(
                     DeploymentIdentity.of(deployment, topology, nodes == null ? "" : nodes),
                     histories,
-                    listed.lacks(own)
-                            ? CopyRecord.NOTHING
-                            : CopyRecord.of(own.isNamed() ? probe.ask("HGETALL", own.records()) : records),
+                    copies.getOrDefault(own, CopyRecord.NOTHING),
                     copies,
                     listed);
         }
@@ -91,12 +92,15 @@ record KnownDeployment(
      */
     @Nullable
     String circleWith(KnownDeployment target, Selection selection) {
-        if (copies.stream().noneMatch(copy -> leadsBack(copy, target, selection))) {
-            return null;
+        for (Map.Entry<OwnKeys, CopyRecord> copy : copies.entrySet()) {
+            if (leadsBack(copy.getValue(), target, selection)) {
+                return "The source is itself a copy of the target, so that every write would go round for ever. If that copy has ended, "
+                        + "delete the keys of the source that begin with "
+                        + copy.getKey().prefix()
+                        + "; a cut-over does it. If it goes on, choose keys that it leaves out";
+            }
         }
-        return "The source is itself a copy of the target, so that every write would go round for ever. If that copy has ended, "
-                + "delete the keys of the source that begin with " + OwnKeys.PREFIX
-                + "; a cut-over does it. If it goes on, choose keys that it leaves out";
+        return null;
     }
 
     private static boolean leadsBack(CopyRecord copy, KnownDeployment target, Selection selection) {

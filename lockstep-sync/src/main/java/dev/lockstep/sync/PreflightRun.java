@@ -90,7 +90,7 @@ final class PreflightRun {
     void require(Topology from, Topology to, PsyncOffer offer) throws InterruptedException {
         checkApart(from, to);
         CopyWay way = way(offer, CopyRecord.NOTHING);
-        Finding obstacle = way.obstacle();
+        Finding obstacle = way.obstacle(own());
         if (obstacle != null) {
             throw new SyncException(obstacle.toString());
         }
@@ -209,7 +209,7 @@ final class PreflightRun {
     }
 
     private Finding asReplica(CopyWay way, PsyncOffer offer) {
-        Finding obstacle = way.obstacle();
+        Finding obstacle = way.obstacle(own());
         if (obstacle != null) {
             return obstacle;
         }

@@ -119,7 +119,7 @@ public final class Sync implements AutoCloseable {
         if (way.isKeywise()) {
             lanes.beginKeywise(way);
         } else {
-            Optional.ofNullable(way.obstacle()).ifPresent(obstacle -> LOG.warn("{}", obstacle));
+            Optional.ofNullable(way.obstacle(context.own())).ifPresent(obstacle -> LOG.warn("{}", obstacle));
             lanes.resume(memory.lanes());
         }
         this.watch = lanes.isSharded() && !way.isKeywise()

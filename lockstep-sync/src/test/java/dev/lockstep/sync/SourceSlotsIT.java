@@ -102,8 +102,8 @@ class SourceSlotsIT {
             List<?> told = (List<?>) target.primary(0).command("HVALS", OwnKeys.UNNAMED.records());
             List<BitSet> have = told.stream()
                     .filter(text -> String.valueOf(text).startsWith("generation="))
-                    .map(text -> SlotRange.toSet(
-                            ShardRecord.parse(1, String.valueOf(text)).slots()))
+                    .map(text -> SlotRange.toSet(ShardRecord.parse(1, String.valueOf(text), OwnKeys.UNNAMED)
+                            .slots()))
                     .filter(slots -> slots.get(slot))
                     .toList();
             return have.size() == 1 && have.get(0).get(with);

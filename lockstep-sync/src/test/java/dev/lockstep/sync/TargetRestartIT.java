@@ -30,7 +30,8 @@ class TargetRestartIT {
     }
 
     private static ShardRecord record(LocalDeployment target) {
-        return ShardRecord.parse(1, String.valueOf(target.primary(0).command("HGET", OwnKeys.UNNAMED.records(), "1")));
+        return ShardRecord.parse(
+                1, String.valueOf(target.primary(0).command("HGET", OwnKeys.UNNAMED.records(), "1")), OwnKeys.UNNAMED);
     }
 
     /** Waits until the copy has recorded that the target has everything, so that it would apply nothing again. */

@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.apply;
 
 import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.CrossSlotRule;
 import dev.lockstep.sync.internal.command.Effect;
 import dev.lockstep.sync.internal.command.ExpectedReply;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
@@ -20,6 +21,7 @@ import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.sync.internal.trouble.SlotsMovedException;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -108,8 +110,8 @@ public final class Planner {
         Plan plan(long sentAt) throws RetryLaterException, InterruptedException {
             for (int i = 0; i < unit.count(); i++) {
                 database = unit.database(i);
-                if (putsLargeValueInPlace(unit.command(i))) {
-                    visit(new Effect.Unknown(unit.command(i), "another copy has built a large value at the source"));
+                if (putsLargeValueInPlace(unit.command(i)) || computesFromOwnKeys(unit.command(i))) {
+                    visit(new Effect.Unknown(unit.command(i), "another copy has built a value at the source"));
                     continue;
                 }
                 SelectionDecision.Left left = SelectionDecision.of(unit.command(i), database, selection);
@@ -134,6 +136,17 @@ public final class Planner {
                     && words.begins(1, OWN)
                     && words.is(0, "RENAME")
                     && !selection.copies(new DatabaseKey(database, words.view(1)));
+        }
+
+        /** Another copy brings values from other slots under own keys. With a mapping, all keys that are left out look like those. */
+        private boolean computesFromOwnKeys(CommandWords words) {
+            if (database != 0 || !unit.isTransaction() || !selection.map().isNone()) {
+                return false;
+            }
+            ReplicatedCommand command = ReplicatedCommand.of(words);
+            return command != null
+                    && command.span() == CrossSlotRule.COMPUTED
+                    && Arrays.stream(command.keys().ifAny(words)).anyMatch(place -> words.begins(place, OWN));
         }
 
         @Override

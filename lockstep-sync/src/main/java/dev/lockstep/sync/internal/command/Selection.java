@@ -56,10 +56,15 @@ public record Selection(Set<Integer> databases, KeyFilter keys, KeyMap map, OwnK
 
     public boolean takes(int database, byte[] key) {
         if (map.isNone()) {
-            return hasDatabase(database) && keys.means(key);
+            return hasDatabase(database) && means(key);
         }
         byte[] name = map.sourceName(key);
         return name != null && hasDatabase(database) && keys.takes(name) && !OwnKeys.has(ByteBuffer.wrap(key));
+    }
+
+    /** A copy that shares a database must not bring the unfinished values of the copies into its source: a sibling may have their names. */
+    private boolean means(byte[] key) {
+        return own.isNamed() && !keys.isAll() ? keys.takes(key) : keys.means(key);
     }
 
     /** Whether a key is selected, and is none of the copy's own. */
@@ -83,7 +88,7 @@ public record Selection(Set<Integer> databases, KeyFilter keys, KeyMap map, OwnK
 
     public boolean takesAtSource(DatabaseKey key) {
         return hasSourceDatabase(key.database())
-                && (map.isNone() ? keys.means(key.bytes()) && !key.isOwn() : keys.takes(key.bytes()));
+                && (map.isNone() ? means(key.bytes()) && !key.isOwn() : keys.takes(key.bytes()));
     }
 
     List<Integer> sourceDatabases(int target) {

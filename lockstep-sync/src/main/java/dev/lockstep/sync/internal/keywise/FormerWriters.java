@@ -7,7 +7,9 @@ import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 
 /**
  * Ends the target's connections of earlier sessions. What one of them sent may still be on its way, and would replace a later value.
@@ -24,16 +26,23 @@ final class FormerWriters {
             long own = Replies.number(node.askOrError(CommandWords.of("CLIENT", "ID")), -1);
             long former = ids.getOrDefault(primary.node(), -1L);
             if (former >= 0 && former < own) {
-                // A server that has restarted may have given the id to somebody else.
                 String list =
                         String.valueOf(Replies.text(node.ask(CommandWords.of("CLIENT", "LIST", "TYPE", "NORMAL"))));
-                if (list.lines()
-                        .anyMatch(line ->
-                                line.startsWith("id=" + former + " ") && line.contains(" name=lockstep-sync-"))) {
+                if (haveOneName(list, former, own)) {
                     node.ask(CommandWords.of("CLIENT", "KILL", "ID", Long.toString(former)));
                 }
             }
             ids.put(primary.node(), own);
         }
+    }
+
+    /** A server that has restarted may have given the former id to somebody else, such as another named copy. */
+    static boolean haveOneName(String clients, long former, long own) {
+        List<String> names = clients.lines()
+                .filter(line -> line.startsWith("id=" + former + " ") || line.startsWith("id=" + own + " "))
+                .flatMap(line -> Stream.of(line.split(" ", -1)))
+                .filter(word -> word.startsWith("name=lockstep-sync-"))
+                .toList();
+        return names.size() == 2 && names.get(0).equals(names.get(1));
     }
 }

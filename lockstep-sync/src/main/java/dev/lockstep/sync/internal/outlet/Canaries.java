@@ -71,7 +71,7 @@ public final class Canaries {
             if (text == null) {
                 throw new DivergenceException(LOST);
             }
-            earliest = ShardRecord.parse(record.lane(), text).until(earliest);
+            earliest = ShardRecord.parse(record.lane(), text, primaries.own()).until(earliest);
         }
         return earliest;
     }

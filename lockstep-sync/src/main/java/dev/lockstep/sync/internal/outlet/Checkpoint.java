@@ -14,7 +14,7 @@ import org.jspecify.annotations.Nullable;
 public record Checkpoint(long copyId, long offset) {
 
     /** Parses a stored checkpoint; null for none. Throws {@link OperatorNeededException} for any other text. */
-    static @Nullable Checkpoint parse(byte @Nullable [] text) {
+    static @Nullable Checkpoint parse(byte @Nullable [] text, OwnKeys own) {
         if (text == null) {
             return null;
         }
@@ -27,7 +27,7 @@ public record Checkpoint(long copyId, long offset) {
             throw new OperatorNeededException(
                     "A checkpoint in the target says \"" + seen
                             + "\"; expected COPY:OFFSET. Somebody has written to a key that begins with "
-                            + OwnKeys.PREFIX + ". Delete these keys for a new full copy",
+                            + own.prefix() + ". Delete these keys for a new full copy",
                     e);
         }
     }

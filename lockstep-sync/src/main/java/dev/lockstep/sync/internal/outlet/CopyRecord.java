@@ -51,7 +51,7 @@ public record CopyRecord(
      *
      * @throws OperatorNeededException if it is of a later format, or cannot be read
      */
-    public static CopyRecord of(Reply told) {
+    public static CopyRecord of(Reply told, OwnKeys own) {
         List<ShardRecord> lanes = new ArrayList<>();
         String selection = null;
         DeploymentIdentity source = null;
@@ -69,14 +69,14 @@ public record CopyRecord(
                     case FORMAT -> format = known(Integer.parseInt(value));
                     default -> {
                         if (!field.startsWith(CopyRegister.FIELD)) {
-                            lanes.add(ShardRecord.parse(Integer.parseInt(field), value));
+                            lanes.add(ShardRecord.parse(Integer.parseInt(field), value, own));
                         }
                     }
                 }
             } catch (IllegalArgumentException e) {
                 throw new OperatorNeededException(
                         "The target's records of a copy say " + field + "=\"" + value
-                                + "\", which cannot be read. Delete the keys that begin with " + OwnKeys.PREFIX
+                                + "\", which cannot be read. Delete the keys that begin with " + own.prefix()
                                 + " for a new full copy",
                         e);
             }

@@ -68,7 +68,7 @@ public final class CopyRegister {
         }
 
         /** Whether a copy has a name that is not listed: it is new, or was dropped. */
-        public boolean lacks(OwnKeys own) {
+        boolean lacks(OwnKeys own) {
             return own.isNamed() && !entries.containsKey(own.name());
         }
 
@@ -163,7 +163,7 @@ public final class CopyRegister {
         }
     }
 
-    private static Listed read(Replies node) throws RetryLaterException, InterruptedException {
+    static Listed read(Replies node) throws RetryLaterException, InterruptedException {
         return Listed.of(
                 node.ask(CommandWords.of("HGETALL", KEY)), node.ask(CommandWords.of("GET", OwnKeys.UNNAMED.owner())));
     }

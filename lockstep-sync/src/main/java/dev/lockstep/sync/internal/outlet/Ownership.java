@@ -129,11 +129,13 @@ public final class Ownership {
         }
         boolean empty = Keyspace.of(Replies.info(node.ask(CommandWords.of("INFO", "keyspace"))))
                 .isEmpty();
-        if (!empty && !serverRun(node).equals(server) && !register.findsSibling(node)) {
+        String now = serverRun(node);
+        if (!empty && !now.equals(server) && !register.findsSibling(node)) {
             lost = node + " does not know of this copy, and holds other data; expected the server that was copied"
                     + " to so far. If it is to be overwritten, start again";
             check();
         }
+        server = now; // before the first write, which another thread of this process would take for other data
         return true;
     }
 
@@ -179,10 +181,12 @@ public final class Ownership {
                 CommandWords.of("SET", own.epoch(), Long.toString(epoch)));
     }
 
-    /** Deletes the lease, so that a successor need not wait. */
+    /** Deletes the lease, so that a successor need not wait. A first owner that has begun no copy leaves no key behind. */
     void release(Replies node) throws RetryLaterException, InterruptedException {
         if (owner.equals(Replies.text(node.ask(CommandWords.of("GET", own.owner()))))) {
-            node.ask(CommandWords.of("DEL", own.owner()));
+            boolean unused = epoch == 1
+                    && Replies.bytes(node.ask(CommandWords.of("HGET", own.records(), CopyRecord.SELECTION))) == null;
+            node.ask(unused ? CommandWords.of("DEL", own.owner(), own.epoch()) : CommandWords.of("DEL", own.owner()));
         }
     }
 }

@@ -98,7 +98,7 @@ public record ShardRecord(
      *
      * @throws OperatorNeededException if it is something else
      */
-    public static ShardRecord parse(int lane, String text) {
+    public static ShardRecord parse(int lane, String text, OwnKeys own) {
         Map<String, String> fields = new HashMap<>();
         for (String word : text.split(" ", -1)) {
             int equals = word.indexOf('=');
@@ -125,7 +125,7 @@ public record ShardRecord(
             throw new OperatorNeededException(
                     "The target's record of source shard " + lane + " says \"" + text + "\", which cannot be read ("
                             + e.getMessage() + "). Was it written by a newer version? Delete the keys that begin with "
-                            + OwnKeys.PREFIX + " for a new full copy",
+                            + own.prefix() + " for a new full copy",
                     e);
         }
     }

@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.outlet;
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.DivergenceException;
@@ -38,6 +39,10 @@ public final class SharedLibraries {
         Matcher exists = EXISTS.matcher(told instanceof Reply.Failure failure ? failure.text() : "");
         if (!exists.find()) {
             String name = Replies.text(node.await(CompletableFuture.completedFuture(told), load));
+            // Another copy may have brought a library of this name, which an operator has deleted since.
+            for (String other : CopyRegister.read(node).besides(target.own())) {
+                node.askOrError(CommandWords.of("HDEL", new OwnKeys(other).checkpoints(0), "library:" + name));
+            }
             node.ask(CommandWords.of("HSET", notes, "library:" + name, "1"));
             return;
         }

@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.outlet;
 
 import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.ServerLink;
@@ -25,11 +26,11 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
     private final Map<NodeAddress, TargetNode> byNode = new HashMap<>();
     private final TargetNode[] bySlot;
     private final TargetNode records;
-    private final OwnKeys own;
+    private final Selection selection;
 
     private TargetNodes(TargetTopology target, CopyContext context) throws RetryLaterException {
         this.target = target;
-        this.own = context.own();
+        this.selection = context.selection();
         this.sharded = target.isSharded();
         this.owners = target.owners();
         this.records = context.unconnected(owners.get(0));
@@ -131,7 +132,11 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
     }
 
     public OwnKeys own() {
-        return own;
+        return selection.own();
+    }
+
+    Selection selection() {
+        return selection;
     }
 
     /** Any slot that this node owns. */

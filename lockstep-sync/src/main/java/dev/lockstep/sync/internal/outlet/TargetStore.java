@@ -33,7 +33,7 @@ public final class TargetStore {
     @Nullable
     public ShardRecord record(int lane) throws RetryLaterException, InterruptedException {
         String text = Replies.text(records.ask(CommandWords.of("HGET", own().records(), Integer.toString(lane))));
-        return text == null ? null : ShardRecord.parse(lane, text);
+        return text == null ? null : ShardRecord.parse(lane, text, own());
     }
 
     public CopyRecord memory() throws RetryLaterException, InterruptedException {
@@ -41,7 +41,7 @@ public final class TargetStore {
     }
 
     static CopyRecord memory(Replies records, OwnKeys own) throws RetryLaterException, InterruptedException {
-        return CopyRecord.of(records.ask(CommandWords.of("HGETALL", own.records())));
+        return CopyRecord.of(records.ask(CommandWords.of("HGETALL", own.records())), own);
     }
 
     /** Records the selection and the source. Must precede the record of any shard. */
@@ -80,8 +80,17 @@ public final class TargetStore {
         if (signs != null) {
             signs.remember(record);
         }
+        // The target may have been emptied. Without the selection, the next start would take this for a copy of all
+        // keys.
         records.ask(CommandWords.of(
-                "HSET", own().records(), Integer.toString(record.lane()), record.toString(), CopyRecord.BEGUN, "1"));
+                "HSET",
+                own().records(),
+                Integer.toString(record.lane()),
+                record.toString(),
+                CopyRecord.BEGUN,
+                "1",
+                CopyRecord.SELECTION,
+                primaries.selection().toString()));
     }
 
     public OwnKeys own() {
@@ -104,7 +113,7 @@ public final class TargetStore {
         }
         for (int slot = 0; slot < slots; slot++) {
             Checkpoint checkpoint =
-                    Checkpoint.parse(Replies.bytes(records.await(asked.get(slot), CommandWords.of("HGET"))));
+                    Checkpoint.parse(Replies.bytes(records.await(asked.get(slot), CommandWords.of("HGET"))), own());
             if (checkpoint != null && checkpoint.copyId() == record.copyId()) {
                 offsets.put(slot, checkpoint.offset());
             }

@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.Glob;
 import dev.lockstep.sync.internal.key.KeyFilter;
+import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.Deployment;
@@ -30,25 +31,27 @@ class CopyRecordTest {
 
     @Test
     void whatTheFirstFormatLacksIsNotKnown() {
-        CopyRecord memory = CopyRecord.of(hash("selection", "everything", "1", LANE));
+        CopyRecord memory = CopyRecord.of(hash("selection", "everything", "1", LANE), OwnKeys.UNNAMED);
         assertThat(memory.isBegun()).isTrue();
-        assertThat(CopyRecord.of(hash("selection", "everything")).isBegun())
+        assertThat(CopyRecord.of(hash("selection", "everything"), OwnKeys.UNNAMED)
+                        .isBegun())
                 .as("it may have brought something before all shards were forgotten")
                 .isTrue();
-        assertThat(CopyRecord.of(hash("selection", "everything", "format", "2")).isBegun())
+        assertThat(CopyRecord.of(hash("selection", "everything", "format", "2"), OwnKeys.UNNAMED)
+                        .isBegun())
                 .isFalse();
         assertThat(memory.source()).isNull();
         assertThat(memory.lanes()).hasSize(1);
         assertThat(memory.continues(Set.of("a".repeat(40)))).isTrue();
-        assertThat(CopyRecord.of(hash())).isEqualTo(CopyRecord.NOTHING);
+        assertThat(CopyRecord.of(hash(), OwnKeys.UNNAMED)).isEqualTo(CopyRecord.NOTHING);
     }
 
     @Test
     void aLaterFormatIsRefusedAndSaysSo() {
-        assertThatThrownBy(() -> CopyRecord.of(hash("format", "3", "1", "who knows")))
+        assertThatThrownBy(() -> CopyRecord.of(hash("format", "3", "1", "who knows"), OwnKeys.UNNAMED))
                 .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("have format 3; this version knows up to 2");
-        assertThatThrownBy(() -> CopyRecord.of(hash("source", "nonsense")))
+        assertThatThrownBy(() -> CopyRecord.of(hash("source", "nonsense"), OwnKeys.UNNAMED))
                 .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContaining("source=\"nonsense\"");
     }

@@ -31,8 +31,8 @@ class ShardRecordTest {
 
     @Test
     void aRecordIsReadAsItWasWritten() {
-        assertThat(ShardRecord.parse(2, RECORD.toString())).isEqualTo(RECORD);
-        assertThat(ShardRecord.parse(2, RECORD.in(ShardRecord.Phase.DIVERGED).toString())
+        assertThat(ShardRecord.parse(2, RECORD.toString(), OwnKeys.UNNAMED)).isEqualTo(RECORD);
+        assertThat(ShardRecord.parse(2, RECORD.in(ShardRecord.Phase.DIVERGED).toString(), OwnKeys.UNNAMED)
                         .phase())
                 .isEqualTo(ShardRecord.Phase.DIVERGED);
     }
@@ -40,7 +40,7 @@ class ShardRecordTest {
     @ParameterizedTest
     @ValueSource(strings = {"", "x", "generation=1 phase=COPY", "generation=one phase=COPY history=a offset=1"})
     void whatIsNoRecordIsNotGuessed(String text) {
-        assertThatThrownBy(() -> ShardRecord.parse(1, text))
+        assertThatThrownBy(() -> ShardRecord.parse(1, text, OwnKeys.UNNAMED))
                 .isInstanceOf(OperatorNeededException.class)
                 .hasMessageContainingAll("source shard 1", "cannot be read", OwnKeys.PREFIX);
     }
@@ -74,10 +74,11 @@ class ShardRecordTest {
     @Test
     void aCheckpointIsReadAsItWasWritten() {
         Checkpoint checkpoint = new Checkpoint(5, 123_456_789_012L);
-        assertThat(Checkpoint.parse(checkpoint.toString().getBytes(StandardCharsets.UTF_8)))
+        assertThat(Checkpoint.parse(checkpoint.toString().getBytes(StandardCharsets.UTF_8), OwnKeys.UNNAMED))
                 .isEqualTo(checkpoint);
-        assertThat(Checkpoint.parse(null)).isNull();
-        assertThatThrownBy(() -> Checkpoint.parse(new byte[] {'x'})).hasMessageContaining("COPY:OFFSET");
+        assertThat(Checkpoint.parse(null, OwnKeys.UNNAMED)).isNull();
+        assertThatThrownBy(() -> Checkpoint.parse(new byte[] {'x'}, OwnKeys.UNNAMED))
+                .hasMessageContaining("COPY:OFFSET");
         assertThat(OwnKeys.has(ByteBuffer.wrap(OwnKeys.UNNAMED.checkpoints(7).getBytes(StandardCharsets.UTF_8))))
                 .isTrue();
         assertThat(OwnKeys.has(ByteBuffer.wrap("lockstep".getBytes(StandardCharsets.UTF_8))))

@@ -6,6 +6,7 @@ import dev.lockstep.sync.internal.command.CommandStream;
 import dev.lockstep.sync.internal.command.CommandText;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.command.Unit;
+import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.outlet.CopyRecord;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.server.Reply;
@@ -31,9 +32,11 @@ class StoredByEarlierReleasesTest {
     }
 
     private static CopyRecord memory() throws IOException, URISyntaxException {
-        return CopyRecord.of(new Reply.Many(Files.readAllLines(stored("lanes.txt")).stream()
-                .<Reply>map(line -> new Reply.Bulk(line.getBytes(StandardCharsets.US_ASCII)))
-                .toList()));
+        return CopyRecord.of(
+                new Reply.Many(Files.readAllLines(stored("lanes.txt")).stream()
+                        .<Reply>map(line -> new Reply.Bulk(line.getBytes(StandardCharsets.US_ASCII)))
+                        .toList()),
+                OwnKeys.UNNAMED);
     }
 
     @Test
