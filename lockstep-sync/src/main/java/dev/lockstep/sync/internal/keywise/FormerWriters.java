@@ -36,7 +36,7 @@ final class FormerWriters {
         }
     }
 
-    /** A server that has restarted may have given the former id to somebody else, such as another named copy. */
+    /** A server that has restarted may have given the former id to another client, such as another named copy. */
     static boolean haveOneName(String clients, long former, long own) {
         List<String> names = clients.lines()
                 .filter(line -> line.startsWith("id=" + former + " ") || line.startsWith("id=" + own + " "))

@@ -221,7 +221,7 @@ final class KeywiseSession implements AutoCloseable {
         outcome.unread().forEach(key -> marks.postpone(key, null));
         audit(outcome.changed());
         if (current.isDone()) {
-            // A key that was renamed or flushed under the round has escaped it, which those who wait must learn.
+            // A key that was renamed or flushed under the round has escaped it, which the waiting callers must learn.
             coverage.fence();
             look();
             endRound(current.wasWhole(coverage.isBelieved()));

@@ -134,8 +134,7 @@ public final class CopyRegister {
             check(listed);
             return;
         }
-        // Whoever came after the entry has had to respect it. So a process that only tries to start cannot end this
-        // one.
+        // An entry that stands needs no check: each later copy was checked against it.
         for (int attempt = 0; !entry.equals(listed.entries().get(own().name())); attempt++) {
             if (attempt == ATTEMPTS) {
                 throw new RetryLaterException("other processes kept changing the target's list of copies");

@@ -179,8 +179,7 @@ public final class Generation {
                     }
                 }
             } catch (ClosedChannelException e) {
-                // The copy has released the snapshot meanwhile, or has ended. It then needs none, or asks for a new
-                // one.
+                // The copy has released the snapshot meanwhile, or has ended.
             } catch (IOException e) {
                 LOG.warn("The snapshot in {} will not outlast this process: {}", folder, e.toString());
             }
