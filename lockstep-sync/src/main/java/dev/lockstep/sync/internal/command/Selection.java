@@ -64,7 +64,7 @@ public record Selection(Set<Integer> databases, KeyFilter keys, KeyMap map, OwnK
 
     /** A copy that shares a database must not bring the unfinished values of the copies into its source: a sibling may have their names. */
     private boolean means(byte[] key) {
-        return own.isNamed() && !keys.isAll() ? keys.takes(key) : keys.means(key);
+        return (own.isNamed() && !keys.isAll()) ? keys.takes(key) : keys.means(key);
     }
 
     /** Whether a key is selected, and is none of the copy's own. */
