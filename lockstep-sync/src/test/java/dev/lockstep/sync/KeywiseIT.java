@@ -31,6 +31,9 @@ class KeywiseIT {
     private static final Duration BOUND = Duration.ofSeconds(60);
     private static final String LIBRARY = "#!lua name=lib\nredis.register_function('f', function() return %d end)";
 
+    /** Redis 6.2 cannot take away a single subcommand. */
+    private static final String NO_TRACKING = "-client +client|setname +client|id";
+
     @TempDir
     Path spool;
 
@@ -66,7 +69,9 @@ class KeywiseIT {
     static void allowAllBut(LocalDeployment source, String... rules) {
         List<String> words =
                 new ArrayList<>(List.of("ACL", "SETUSER", "copier", "on", ">secret", "~*", "allchannels", "+@all"));
-        words.addAll(List.of(rules));
+        for (String each : rules) {
+            words.addAll(List.of(each.split(" ", -1)));
+        }
         source.dataNodes().forEach(node -> node.command(words.toArray(String[]::new)));
     }
 
@@ -108,6 +113,9 @@ class KeywiseIT {
             run(source, commands);
             assertEqual(sync, source, target, 4);
         }
+        if (!Releases.knows(source, "FUNCTION")) {
+            return;
+        }
         for (int result = 1; result <= 2; result++) {
             source.primary().command("FUNCTION", "LOAD", "REPLACE", LIBRARY.formatted(result));
             assertEqual(sync, source, target, 4);
@@ -142,7 +150,7 @@ class KeywiseIT {
     }
 
     @Test
-    void pollingWithoutABoundSucceedsAndALongerWaitAsksAnew() throws InterruptedException {
+    void pollingWithoutABoundSucceedsAndALongerWaitAsksAgain() throws InterruptedException {
         try (LocalDeployment source = withoutPsync().start();
                 LocalDeployment target = LocalRedis.standalone().start();
                 Sync sync = between(source, target).start()) {
@@ -150,8 +158,7 @@ class KeywiseIT {
             Awaitility.await().atMost(BOUND).until(() -> sync.awaitInStep(Duration.ZERO));
             assertThat(target.primary().command("GET", "a")).isEqualTo("1");
 
-            // The copy answers this question while nobody waits. Only the counters tell of the swap, up to a second
-            // later.
+            // The copy answers this question while nobody waits. Only the counters tell of the swap, and late.
             sync.awaitInStep(Duration.ZERO);
             long pings = source.primary().calls("ping");
             Awaitility.await().atMost(BOUND).until(() -> source.primary().calls("ping") > pings + 8);
@@ -174,8 +181,7 @@ class KeywiseIT {
             try (LocalDeployment source = LocalRedis.standalone().start();
                     LocalDeployment target = LocalRedis.standalone().start()) {
                 source.primary().command("CONFIG", "SET", "notify-keyspace-events", flags);
-                try (Sync sync =
-                        denied(source, target, "-psync", "-client|tracking").start()) {
+                try (Sync sync = denied(source, target, "-psync", NO_TRACKING).start()) {
                     followsEveryKindOfChange(sync, source, target);
                 }
             }
@@ -194,8 +200,11 @@ class KeywiseIT {
                 .orElseThrow();
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone().start()) {
-            SyncSettings settings =
-                    denied(source, target, ("-@all " + line.substring(line.indexOf('+'))).split(" ", -1));
+            String rights = line.substring(line.indexOf('+'));
+            if (!Releases.knows(source, "FUNCTION")) { // the manual's row for Redis 6.2
+                rights = rights.replace("+pexpiretime", "+pttl").replace("+function|list", "+time");
+            }
+            SyncSettings settings = denied(source, target, "-@all", rights);
             assertThat(settings.preflight().obstacles()).isEmpty();
             try (Sync sync = settings.start()) {
                 followsEveryKindOfChange(sync, source, target);
@@ -210,8 +219,8 @@ class KeywiseIT {
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone().start()) {
             run(source, "CONFIG SET notify-keyspace-events E$", "RPUSH list a");
-            try (Sync sync = denied(source, target, "-psync", "-client|tracking", "-config")
-                    .start()) {
+            try (Sync sync =
+                    denied(source, target, "-psync", NO_TRACKING, "-config").start()) {
                 for (int i = 0; i < 4; i++) {
                     run(source, "RPUSH list b", "SET told " + i);
                     assertEqual(sync, source, target, 1);
@@ -226,7 +235,7 @@ class KeywiseIT {
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone().start()) {
             run(source, "CONFIG SET notify-keyspace-events EA", "MSET a 1 b 1 c 1");
-            SyncSettings settings = denied(source, target, "-psync", "-client|tracking");
+            SyncSettings settings = denied(source, target, "-psync", NO_TRACKING);
             try (Sync sync = Copies.inStep(settings, BOUND)) {
                 run(source, "MULTI", "CLIENT KILL TYPE pubsub", "DEL a", "SET b 2", "EXEC");
                 assertEqual(sync, source, target, 1);

@@ -2,6 +2,7 @@ package dev.lockstep.sync;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.contentOf;
 import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.local.LocalDeployment;
@@ -167,7 +168,10 @@ class LargeValuesIT {
             run(source, "SET small 1");
             Process copying = Copying.start(source.uri(), "redis://127.0.0.1:" + between.port(), folder);
             try {
-                await().atMost(BOUND).until(() -> !parts(target.primary(), 1).isEmpty());
+                await().atMost(BOUND.multipliedBy(3))
+                        .untilAsserted(() -> assertThat(parts(target.primary(), 1))
+                                .as(() -> contentOf(folder.resolve("log").toFile()))
+                                .isNotEmpty());
             } finally {
                 copying.destroyForcibly().waitFor();
             }

@@ -2,7 +2,7 @@ package dev.lockstep.sync;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.junit.jupiter.api.Assumptions.assumeFalse;
+import static org.junit.jupiter.api.Assumptions.assumeTrue;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -245,7 +245,7 @@ class SharedTargetIT {
     @Test
     void aLibraryThatWasDeletedAtTheTargetBelongsToTheCopyThatBringsItNext() throws InterruptedException {
         LocalDeployment one = server();
-        assumeFalse(one.serverVersion().startsWith("6."));
+        assumeTrue(Releases.knows(one, "FUNCTION"));
         LocalDeployment two = server();
         LocalDeployment target = server();
         String code = "#!lua name=common\nredis.register_function('f', function() return %d end)";
