@@ -75,6 +75,7 @@ final class Copying {
         List<String> command = new ArrayList<>(List.of(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "-Xmx256m",
+                "-XX:TieredStopAtLevel=1", // it starts far sooner on a busy machine
                 "-cp",
                 System.getProperty("java.class.path"),
                 Copying.class.getName(),
