@@ -8,6 +8,8 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.command.RespSocket;
 import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.SlotTags;
+import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.topology.Deployment;
 import java.io.IOException;
 import java.nio.file.Files;
@@ -341,6 +343,37 @@ class KeywiseIT {
                 Copies.awaitTrouble(sync, BOUND, "the user may not replicate");
             }
             assertThat(warnings).hasSize(1);
+        }
+    }
+
+    /** After CLIENT NO-TOUCH, Redis 8.0.2 crashes at the first read of such a key. */
+    @Test
+    @Tag("long")
+    void readingAKeyOfAMovingSlotDoesNotCrashTheSource() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.cluster().replicas(0).start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            String key = "{" + SlotTags.of(0) + "}key";
+            LocalServer owner = source.primary(0);
+            LocalServer other = source.primary(16_000);
+            Copies.fill(source, "key:", 30, 1);
+            owner.command("SET", key, "1");
+            try (Sync sync = Copies.inStep(denied(source, target, "-psync"), BOUND)) {
+                other.command("CLUSTER", "SETSLOT", "0", "IMPORTING", String.valueOf(owner.command("CLUSTER", "MYID")));
+                owner.command("CLUSTER", "SETSLOT", "0", "MIGRATING", String.valueOf(other.command("CLUSTER", "MYID")));
+                owner.command("SET", key, "2");
+                Awaitility.await()
+                        .atMost(BOUND)
+                        .until(() -> owner.command("GET", key)
+                                .equals(target.primary().command("GET", key)));
+                assertThat(Verify.between(
+                                        Deployment.parse(source.uri() + Copies.SLOW),
+                                        Deployment.parse(target.uri() + Copies.SLOW))
+                                .run()
+                                .keys())
+                        .isPositive();
+                assertThat(owner.command("GET", key)).isEqualTo("2");
+                assertThat(sync.progress().lanes()).hasSize(3);
+            }
         }
     }
 

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.verify;
 
+import dev.lockstep.sync.internal.server.NoTouch;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.Causes;
@@ -101,9 +102,7 @@ final class ReadConnection implements AutoCloseable {
                 "PEXPIRETIME",
                 "HPEXPIRETIME",
                 "FUNCTION");
-        // Since 7.2 this keeps reads from changing the access times, by which servers evict.
-        ReadCommand noTouch = ReadCommand.ifAllowed((text, depth, index) -> {}, "CLIENT", "NO-TOUCH", "ON");
-        ask(List.of(server, commands, noTouch));
+        ask(List.of(server, commands));
         for (ReadCommand asked : List.of(server, commands)) {
             if (asked.refusal() != null) {
                 close();
@@ -111,6 +110,9 @@ final class ReadConnection implements AutoCloseable {
             }
         }
         InfoText fields = new InfoText(info.toString());
+        if (NoTouch.isSafe(fields)) {
+            ask(List.of(ReadCommand.ifAllowed((text, depth, index) -> {}, "CLIENT", "NO-TOUCH", "ON")));
+        }
         runId = Objects.requireNonNullElse(fields.field("run_id"), "");
         int version = version(Objects.requireNonNullElse(fields.field("redis_version"), ""));
         traits =

@@ -5,6 +5,7 @@ import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.outlet.TargetTopology;
 import dev.lockstep.sync.internal.server.ExpiryTimes;
+import dev.lockstep.sync.internal.server.NoTouch;
 import dev.lockstep.sync.internal.server.Pipeline;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
@@ -83,10 +84,11 @@ final class SourcePrimaries implements AutoCloseable {
             Replies replies = new Replies(link, source.timeout());
             boolean kept = false;
             try {
-                // Reads would change what the source evicts. Servers before 7.2 refuse this.
-                replies.askOrError(CommandWords.of("CLIENT", "NO-TOUCH", "ON"));
-                String runId = Replies.info(replies.ask(CommandWords.of("INFO", "server")))
-                        .field("run_id");
+                InfoText server = Replies.info(replies.ask(CommandWords.of("INFO", "server")));
+                if (NoTouch.isSafe(server)) {
+                    replies.askOrError(CommandWords.of("CLIENT", "NO-TOUCH", "ON"));
+                }
+                String runId = server.field("run_id");
                 kept = all.add(new Primary(each.getKey(), link, replies, Objects.requireNonNullElse(runId, "")));
             } finally {
                 if (!kept) {
