@@ -266,6 +266,7 @@ class SeveralSourcesIT {
                         .lines()
                         .filter(line -> line.contains(" name=lockstep-sync-" + name + ":"))
                         .map(line -> line.split(" ", -1)[0])
+                        .sorted()
                         .toList());
     }
 
