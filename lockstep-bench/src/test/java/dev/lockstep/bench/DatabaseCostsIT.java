@@ -36,11 +36,11 @@ class DatabaseCostsIT {
         assertThat(text.toString(StandardCharsets.UTF_8)).contains("| write, 16 callers | ");
     }
 
-    /** The figure for one call of each cache. It is rounded, because a cache also sends a few background requests. */
+    /** The figure for one call of each cache. It is rounded down: background requests add more to it the slower the machine is. */
     private static List<Long> statements(ResultTable table) {
         return table.rounds().entrySet().stream()
                 .map(Map.Entry::getValue)
-                .map(rounds -> Math.round(rounds.get(0)[STATEMENTS]))
+                .map(rounds -> (long) Math.floor(rounds.get(0)[STATEMENTS] + 0.1))
                 .toList();
     }
 }

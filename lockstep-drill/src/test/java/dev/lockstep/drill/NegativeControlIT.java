@@ -300,12 +300,12 @@ class NegativeControlIT {
                     .withHost(primary.host())
                     .withPort(primary.port())
                     .withPassword("drill".toCharArray())
-                    .withTimeout(Duration.ofMillis(300))
+                    .withTimeout(Duration.ofSeconds(10))
                     .build();
             RedisClient client = RedisClient.create(uri);
             try (var first = client.connect();
                     var second = client.connect()) {
-                second.setTimeout(Duration.ofSeconds(10));
+                first.setTimeout(Duration.ofMillis(300)); // not before: connecting can take longer
                 List<LinkConnection> wires = redis.clientLink(primary).connections();
                 assertThat(wires).hasSize(2);
                 wires.get(0).hold();
