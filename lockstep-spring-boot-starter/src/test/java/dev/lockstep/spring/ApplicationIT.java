@@ -94,10 +94,10 @@ class ApplicationIT {
                                         .functionCounter()
                                         .count())
                                 .isEqualTo(1);
-                        assertThat(meters.get("lockstep.calls.held")
-                                        .functionCounter()
-                                        .count())
-                                .isPositive();
+                        // The write counts as retried instead if it left before the client saw the loss.
+                        assertThat(List.of("lockstep.calls.held", "lockstep.calls.retried"))
+                                .anyMatch(name ->
+                                        meters.get(name).functionCounter().count() > 0);
                     });
         }
     }
