@@ -9,6 +9,7 @@ import dev.lockstep.local.LocalServer;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Map;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.io.TempDir;
@@ -78,6 +79,7 @@ class SwitchoverIT {
     }
 
     @Test
+    @Tag("long")
     void aShardOfAClusterIsSwitchedOver() {
         try (LocalDeployment redis = LocalRedis.cluster().password("s3cret").start()) {
             Run which = Run.of("switchover", redis.uri());
@@ -93,6 +95,7 @@ class SwitchoverIT {
     }
 
     @Test
+    @Tag("long")
     void stoppedByCtrlCItPutsBackWhatItHadChanged() throws Exception {
         // Sentinels that look every 10 s, as they usually do: long enough to be stopped while they are waited for
         try (LocalDeployment redis = LocalRedis.sentinel().start()) {

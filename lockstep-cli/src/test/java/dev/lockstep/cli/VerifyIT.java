@@ -13,6 +13,7 @@ import java.util.concurrent.CountDownLatch;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
@@ -182,6 +183,7 @@ class VerifyIT {
     }
 
     @Test
+    @Tag("long")
     void ctrlCEndsIt() throws Exception {
         for (int i = 0; i < 600; i++) {
             target.primary().command("SET", "many:" + i, "x");

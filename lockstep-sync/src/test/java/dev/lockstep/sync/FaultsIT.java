@@ -68,6 +68,7 @@ class FaultsIT {
     }
 
     @Test
+    @Tag("long")
     void whatTheTargetRefusesForAWhileIsWaitedFor() throws InterruptedException {
         DataSet.write(writer, 0);
         LocalServer server = target.primary();
@@ -175,6 +176,7 @@ class FaultsIT {
     }
 
     @Test
+    @Tag("long")
     void theTargetIsEmptied() throws InterruptedException {
         DataSet.write(writer, 0);
         try (Sync sync = start()) {

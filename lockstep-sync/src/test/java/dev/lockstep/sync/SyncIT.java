@@ -13,6 +13,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -48,6 +49,7 @@ class SyncIT {
     }
 
     @Test
+    @Tag("long")
     void oneServerIsCopiedToAnother() throws InterruptedException {
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone().start();
@@ -89,6 +91,7 @@ class SyncIT {
     }
 
     @Test
+    @Tag("long")
     void aClusterIsCopiedToAGroup() throws InterruptedException {
         try (LocalDeployment source = LocalRedis.cluster().start();
                 LocalDeployment target = LocalRedis.sentinel().start();
@@ -151,6 +154,7 @@ class SyncIT {
     }
 
     @Test
+    @Tag("long")
     void aFlushIsNotRepeatedOverWhatCameBehindIt() throws InterruptedException {
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.cluster().replicas(0).start();

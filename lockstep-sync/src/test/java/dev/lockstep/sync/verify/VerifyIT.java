@@ -16,6 +16,7 @@ import java.util.ArrayList;
 import java.util.List;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
@@ -83,6 +84,7 @@ class VerifyIT {
     }
 
     @Test
+    @Tag("long")
     void eachKindOfDifferenceIsFoundAloneAndNamed() throws InterruptedException {
         List<String> wrong = new ArrayList<>();
         List<Change> changes = new ArrayList<>(Change.ALL);
