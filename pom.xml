@@ -27,6 +27,7 @@
     <module>lockstep-spring-boot-test</module>
     <module>lockstep-sync</module>
     <module>lockstep-doctor</module>
+    <module>lockstep-watch</module>
     <module>lockstep-drill</module>
     <module>lockstep-cli</module>
     <module>lockstep-ops</module>
@@ -81,6 +82,23 @@
         <groupId>io.micrometer</groupId>
         <artifactId>micrometer-core</artifactId>
         <version>1.17.2</version>
+      </dependency>
+      <dependency>
+        <groupId>io.micrometer</groupId>
+        <artifactId>micrometer-registry-prometheus</artifactId>
+        <version>1.17.2</version>
+        <exclusions>
+          <!-- 2 MB for Protocol Buffers. Every Prometheus reads the text format. -->
+          <exclusion>
+            <groupId>io.prometheus</groupId>
+            <artifactId>prometheus-metrics-exposition-formats</artifactId>
+          </exclusion>
+        </exclusions>
+      </dependency>
+      <dependency>
+        <groupId>io.prometheus</groupId>
+        <artifactId>prometheus-metrics-exposition-textformats</artifactId>
+        <version>1.7.0</version>
       </dependency>
       <dependency>
         <groupId>io.lettuce</groupId>

@@ -40,6 +40,11 @@
 
     <dependency>
       <groupId>dev.lockstep</groupId>
+      <artifactId>lockstep-watch</artifactId>
+    </dependency>
+
+    <dependency>
+      <groupId>dev.lockstep</groupId>
       <artifactId>lockstep-drill</artifactId>
     </dependency>
 

@@ -1,0 +1,28 @@
+package dev.lockstep.cli;
+
+import dev.lockstep.topology.SecretFile;
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+
+/** The token that protects the HTTP server of {@code watch} or {@code sync}. */
+final class TokenOption {
+
+    @Option(
+            names = "--token-file",
+            paramLabel = "FILE",
+            description = "A file with the token that HTTP requests must have. Needed if other machines can reach --listen."
+                    + " Default: the value of LOCKSTEP_TOKEN, if it is set.",
+            order = 41)
+    private @Nullable Path file;
+
+    /** Null if the user gave none. */
+    @Nullable
+    String read() {
+        if (file != null) {
+            return new SecretFile("--token-file", file, "in LOCKSTEP_TOKEN").read();
+        }
+        String variable = System.getenv("LOCKSTEP_TOKEN");
+        return variable == null || variable.isBlank() ? null : variable.strip();
+    }
+}

@@ -1,0 +1,45 @@
+package dev.lockstep.watch;
+
+import io.micrometer.core.instrument.binder.MeterBinder;
+import java.net.URI;
+import java.util.Map;
+import java.util.function.Supplier;
+
+/** The HTTP server of a running copy: its state for {@code watch}, its meters, and the answers to probes. */
+public final class CopyServer implements AutoCloseable {
+
+    private final WebServer server;
+
+    /**
+     * Starts to listen.
+     *
+     * @param state called for each request, from any thread
+     * @param meters bound anew for each request
+     */
+    public CopyServer(Access access, Supplier<CopyState> state, MeterBinder meters) {
+        server = new WebServer(
+                access,
+                Map.ofEntries(
+                        Map.entry(CopyState.PATH, query -> Reply.json(state.get())),
+                        Map.entry("/metrics", query -> Reply.metrics(meters)),
+                        Map.entry("/healthz", query -> Reply.text(200, "ok")),
+                        Map.entry("/readyz", query -> readiness(state.get()))));
+    }
+
+    private static Reply readiness(CopyState state) {
+        if (state.problem() != null) {
+            return Reply.text(503, "hindered");
+        }
+        return Reply.text(state.phase().equals("live") ? 200 : 503, state.phase());
+    }
+
+    /** The address at which this machine reaches the server. */
+    public URI uri() {
+        return server.uri();
+    }
+
+    @Override
+    public void close() {
+        server.close();
+    }
+}
