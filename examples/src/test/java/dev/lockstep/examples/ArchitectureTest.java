@@ -54,7 +54,7 @@ class ArchitectureTest {
             "CachedDatabase",
             "topology nearcache sync drill doctor cli local",
             "TopologyWatcher Drill CopyDrill DatabaseDrill Sync Verify Observation Asker Deadline Flow NodeProxy"
-                    + " Certificates");
+                    + " Certificates RepeatedComparison");
 
     /** The drill draws only from a seed; sync draws keys of hashes, and names. */
     private static final Map<String, String> RANDOM = Map.of(

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Locale;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
 import picocli.CommandLine.IExecutionExceptionHandler;
 import picocli.CommandLine.IExitCodeExceptionMapper;
@@ -73,7 +74,11 @@ final class Failures implements IParameterExceptionHandler, IExecutionExceptionH
     @Override
     public int handleExecutionException(Exception failure, CommandLine command, @Nullable ParseResult parsed) {
         PrintWriter err = command.getErr();
-        err.println("lockstep: " + text(failure));
+        if (Logging.isService()) {
+            LoggerFactory.getLogger(Failures.class).error("{}", text(failure));
+        } else {
+            err.println("lockstep: " + text(failure));
+        }
         if (isDebug(command)) {
             failure.printStackTrace(err);
         }

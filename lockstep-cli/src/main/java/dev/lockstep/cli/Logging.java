@@ -20,6 +20,12 @@ public final class Logging extends ContextAwareBase implements Configurator {
     private static final String CHATTY = "%d{HH:mm:ss.SSS} %-5level %logger{0}: %msg%n%nopex";
     private static final String FULL = "%d{HH:mm:ss.SSS} %-5level [%thread] %logger: %msg%n";
 
+    /** One line for each event, whatever a server or a user has put into the message. */
+    private static final String TIMED =
+            "%d{yyyy-MM-dd'T'HH:mm:ss.SSSXXX} %-5level %replace(%msg){'\\s*[\\p{Cntrl}\\v]+\\s*', ' '}%n";
+
+    private static volatile boolean timed;
+
     @Override
     public ExecutionStatus configure(LoggerContext context) {
         install(context, BRIEF, Level.WARN);
@@ -37,7 +43,34 @@ public final class Logging extends ContextAwareBase implements Configurator {
         install(context, everything ? FULL : CHATTY, everything ? Level.DEBUG : Level.INFO);
     }
 
+    /**
+     * Turns the log into that of a service: each line has the date, the time and a level, and the command and {@code watch} also log
+     * their events. Call it after {@link CommonOptions#output}, whose levels it keeps.
+     */
+    static void asService() {
+        LoggerContext context = (LoggerContext) LoggerFactory.getILoggerFactory();
+        boolean everything = context.getLogger("dev.lockstep").isDebugEnabled();
+        context.getLogger(Logger.ROOT_LOGGER_NAME).detachAndStopAllAppenders();
+        append(context, everything ? TIMED : TIMED + "%nopex");
+        if (!everything) {
+            context.getLogger("dev.lockstep.cli").setLevel(Level.INFO);
+            context.getLogger("dev.lockstep.watch").setLevel(Level.INFO);
+        }
+        timed = true;
+    }
+
+    /** Whether {@link #asService} was called, so that a failure belongs in the log. */
+    static boolean isService() {
+        return timed;
+    }
+
     private static void install(LoggerContext context, String pattern, Level ours) {
+        append(context, pattern);
+        context.getLogger(Logger.ROOT_LOGGER_NAME).setLevel(Level.ERROR);
+        context.getLogger("dev.lockstep").setLevel(ours);
+    }
+
+    private static void append(LoggerContext context, String pattern) {
         PatternLayoutEncoder encoder = new PatternLayoutEncoder();
         encoder.setContext(context);
         encoder.setPattern(pattern);
@@ -48,9 +81,6 @@ public final class Logging extends ContextAwareBase implements Configurator {
         stderr.setTarget("System.err");
         stderr.setEncoder(encoder);
         stderr.start();
-        var root = context.getLogger(Logger.ROOT_LOGGER_NAME);
-        root.setLevel(Level.ERROR);
-        root.addAppender(stderr);
-        context.getLogger("dev.lockstep").setLevel(ours);
+        context.getLogger(Logger.ROOT_LOGGER_NAME).addAppender(stderr);
     }
 }

@@ -5,15 +5,16 @@ import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.Sync;
 import dev.lockstep.sync.SyncException;
-import dev.lockstep.sync.SyncListener;
 import dev.lockstep.sync.SyncProgress;
 import dev.lockstep.sync.SyncSettings;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.sync.verify.VerifyResult;
 import dev.lockstep.topology.TopologyException;
+import dev.lockstep.watch.Access;
 import java.nio.file.Path;
 import java.time.Duration;
-import java.util.Locale;
+import java.util.Collections;
+import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicReference;
@@ -178,8 +179,11 @@ final class SyncCommand implements Callable<Integer> {
             order = 24)
     private Duration hold = Duration.ofMinutes(1);
 
-    @Option(names = "--json", description = "Print one JSON object per line, every second.", order = 30)
+    @Option(names = "--json", description = "Print one JSON object per line, at each --interval.", order = 30)
     private boolean json;
+
+    @Mixin
+    private final ServiceOptions unattended = new ServiceOptions();
 
     @Mixin
     private final CommonOptions common = new CommonOptions();
@@ -187,16 +191,27 @@ final class SyncCommand implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         Output output = common.output();
-        SyncSettings settings = settings();
+        if (unattended.logs()) {
+            Logging.asService();
+        }
+        SyncSettings settings;
+        Access access;
+        Verify verify;
+        try {
+            settings = settings();
+            access = unattended.access();
+            verify = comparison().rate(unattended.verifyRate());
+        } catch (IllegalArgumentException e) {
+            throw common.misuse(e);
+        }
         if (dryRun) {
             return StopSignal.stops(ExitCode.INTERRUPTED, () -> preflight(settings, output));
         }
         return StopSignal.stops(
-                untilCaughtUp || cutOver ? ExitCode.INTERRUPTED : ExitCode.OK, () -> run(settings, output));
+                untilCaughtUp || cutOver ? ExitCode.INTERRUPTED : ExitCode.OK, () -> run(settings, access, verify, output));
     }
 
     private SyncSettings settings() {
-        try {
             SyncSettings settings = keys.applyTo(Sync.from(pair.from()).to(pair.to()))
                     .keysPerSecond(rate.keys())
                     .bytesPerSecond(rate.bytes())
@@ -208,9 +223,10 @@ final class SyncCommand implements Callable<Integer> {
             settings = common.isGiven("--existing") ? settings.existing(existing) : settings;
             settings = spool == null ? settings : settings.spool(spool);
             return spoolSize == null ? settings : settings.spoolBytes(spoolSize);
-        } catch (IllegalArgumentException e) {
-            throw common.misuse(e);
-        }
+    }
+
+    private Verify comparison() {
+        return keys.applyTo(Verify.between(pair.from(), pair.to())).lose(lose);
     }
 
     private ExitCode preflight(SyncSettings settings, Output output) throws InterruptedException {
@@ -223,63 +239,64 @@ final class SyncCommand implements Callable<Integer> {
         return facts.ready() ? ExitCode.OK : ExitCode.FAILURE;
     }
 
-    private ExitCode run(SyncSettings settings, Output output) throws InterruptedException {
+    private ExitCode run(SyncSettings settings, @Nullable Access access, Verify verify, Output output)
+            throws InterruptedException {
         SyncPace pace = new SyncPace(pair.from().toString(), pair.to().toString());
-        KeysAtTarget keysAtTarget = new KeysAtTarget(output);
-        try (Sync sync = settings.listener(keysAtTarget).start()) {
-            try (Screen screen = Screen.on(output, !json && Output.isTerminal(1))) {
-                Consumer<SyncProgress> show = now -> show(pace.facts(now), output, screen);
-                if (untilCaughtUp || cutOver) {
-                    do {
-                        show.accept(sync.progress());
-                        keysAtTarget.throwIfInTheWay();
-                    } while (!sync.awaitInStep(SECOND));
-                    show.accept(sync.progress());
-                } else {
-                    sync.await(SECOND, show);
-                }
+        SyncLog log = new SyncLog(output, unattended.logs());
+        try (SyncService service = new SyncService(pace)) {
+            if (access != null) { // first, so that a port that is taken leaves the servers untouched
+                log.note("Listening on " + service.listen(access));
             }
-            return cutOver ? cutOver(sync, output) : ExitCode.OK;
+            log.info("Copying from " + pair.from() + " to " + pair.to());
+            Sync sync = settings.listener(log).start();
+            try (sync) {
+                service.follow(sync);
+                Duration every = unattended.verifyEvery();
+                if (every != null) {
+                    service.compare(verify, every);
+                }
+                try {
+                    follow(sync, pace, log, output);
+                } finally {
+                    service.stopComparing();
+                }
+                return cutOver ? cutOver(sync, output) : ExitCode.OK;
+            } catch (InterruptedException e) {
+                log.stopped(sync.progress(), spool == null ? Path.of("lockstep-spool") : spool);
+                throw e;
+            }
         }
     }
 
-    /** Reports keys that the target already has. */
-    private static final class KeysAtTarget implements SyncListener {
-        private final Output output;
-        private volatile boolean waiting;
-
-        KeysAtTarget(Output output) {
-            this.output = output;
-        }
-
-        @Override
-        public void replaces(long atLeast) {
-            output.progress(String.format(
-                    Locale.ROOT,
-                    "The target has %s%,d keys. Those that the source does not have will be removed.",
-                    atLeast < 100_000 ? "" : "at least ",
-                    atLeast));
-        }
-
-        @Override
-        public void sourceIsEmpty(String shard) {
-            waiting = true;
-        }
-
-        /** Throws if the copy waits for an empty source, because a command that awaits the end would wait forever. */
-        void throwIfInTheWay() {
-            if (waiting) {
-                throw new SyncException(
-                        "The source holds no key, but the target does. Nothing was removed. Are --from and --to"
-                                + " exchanged? To have the target emptied, add --existing replace");
+    /** Shows the progress until the copy is stopped, or has caught up if that is the goal. */
+    private void follow(Sync sync, SyncPace pace, SyncLog log, Output output) throws InterruptedException {
+        // However seldom the progress is shown, a failure must end the command at once.
+        Duration step = Collections.min(List.of(unattended.interval(), SECOND));
+        try (Screen screen = Screen.on(output, !json && !unattended.logs() && Output.isTerminal(1))) {
+            AtomicReference<Duration> due = new AtomicReference<>(Duration.ZERO);
+            Consumer<SyncProgress> look = now -> {
+                SyncFacts facts = pace.facts(now);
+                log.problems(now);
+                if (now.elapsed().compareTo(due.get()) >= 0) {
+                    due.set(now.elapsed().plus(unattended.interval()));
+                    show(facts, log, output, screen);
+                }
+            };
+            if (untilCaughtUp || cutOver) {
+                do {
+                    look.accept(sync.progress());
+                    log.throwIfInTheWay();
+                } while (!sync.awaitInStep(step));
+                show(pace.facts(sync.progress()), log, output, screen);
+            } else {
+                sync.await(step, look);
             }
         }
     }
 
     private ExitCode cutOver(Sync sync, Output output) throws InterruptedException {
         AtomicReference<@Nullable VerifyResult> seen = new AtomicReference<>();
-        Proof live =
-                keys.applyTo(Verify.between(pair.from(), pair.to())).lose(lose).liveProof(seen::set);
+        Proof live = comparison().liveProof(seen::set);
         CutOver end;
         try {
             // As a plain proof it compares everything at once.
@@ -301,9 +318,11 @@ final class SyncCommand implements Callable<Integer> {
                 : facts.verification().verdict().equals("DIFFERENT") ? ExitCode.FINDINGS : ExitCode.FAILURE;
     }
 
-    private void show(SyncFacts facts, Output output, Screen screen) {
+    private void show(SyncFacts facts, SyncLog log, Output output, Screen screen) {
         if (json) {
             output.json(facts);
+        } else if (unattended.logs()) {
+            log.info("After " + SyncText.line(facts));
         } else if (Output.isTerminal(1)) {
             screen.show(SyncText.lines(facts));
         } else {

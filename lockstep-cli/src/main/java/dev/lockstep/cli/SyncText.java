@@ -68,10 +68,15 @@ final class SyncText {
     }
 
     private static String phase(ShardFacts shard) {
-        return switch (shard.phase()) {
+        return phase(shard.phase());
+    }
+
+    /** The words for the name of a phase. */
+    static String phase(String name) {
+        return switch (name) {
             case "FULL_COPY" -> "full copy";
             case "CATCH_UP" -> "catching up";
-            default -> shard.phase().toLowerCase(Locale.ROOT);
+            default -> name.toLowerCase(Locale.ROOT);
         };
     }
 
