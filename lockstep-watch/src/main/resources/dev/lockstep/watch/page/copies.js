@@ -1,0 +1,54 @@
+// The running copies of `lockstep sync`: phase, rate, lag and last comparison.
+
+import { h } from './dom.js';
+import { notes, problems } from './findings.js';
+import { badge } from './parts.js';
+import { bytes, duration, listed, named, say, time } from './words.js';
+
+export function copyList(copies) {
+    return copies.length > 0 && h('section', { key: 'copies', id: 'copies', class: 'part' },
+        h('h2', {}, say('copies.title')),
+        copies.map(copy => h('div', { key: copy.name, class: 'panel copy' },
+            h('div', { class: 'title' }, h('h3', {}, copy.name), badge(copy.health)),
+            h('p', { class: 'about' }, ends(copy)),
+            h('dl', { class: 'figures' }, figures(copy)),
+            problems(copy),
+            notes(copy))));
+}
+
+function ends({ state, url }) {
+    return state ? ['from', 'to'].map(end => h('span', {}, say(`copy.${end}`), ' ', h('code', {}, state[end]))) : h('code', {}, url);
+}
+
+function figure(key, value, ...more) {
+    return h('div', { key }, h('dt', {}, say(key)), h('dd', {}, h('b', {}, value || say('copy.unknown')),
+        more.filter(Boolean).map(line => h('small', {}, line))));
+}
+
+/** The last rate and lag of a copy that no longer answers would pass for present ones, so they are left out. */
+function figures({ state, reached }) {
+    const present = (reached && state) || {};
+    const phase = state && named('phase', state.phase);
+    return [
+        reached
+            ? figure('copy.phase', phase, present.secondsLeft != null && say('copy.left', { duration: duration(present.secondsLeft * 1000) }))
+            : figure('copy.phase', say('copy.unreached'), phase && say('copy.was', { phase })),
+        figure('copy.rate', rate(present)),
+        figure('copy.lag', present.lagMillis != null && duration(present.lagMillis), present.lagBytes != null && bytes(present.lagBytes)),
+        state?.comparison ? comparison(state.comparison) : figure('copy.comparison', state && say('copy.uncompared')),
+    ];
+}
+
+function rate({ keysPerSecond, commandsPerSecond }) {
+    if (keysPerSecond != null) {
+        return say('copy.keys', { n: keysPerSecond });
+    }
+    return commandsPerSecond != null && say('copy.commands', { n: commandsPerSecond });
+}
+
+function comparison({ at, verdict, keys, different, example }) {
+    const failed = verdict === 'failed';
+    return figure('copy.comparison', named('verdict', verdict),
+        listed(time(at), !failed && say('copy.compared', { keys, different })),
+        example && (failed ? h('span', { lang: 'en' }, example) : say('copy.example', { key: example })));
+}

@@ -1,0 +1,42 @@
+// Small parts that several sections of the page share.
+
+import { linkTo } from './choices.js';
+import { fold, h } from './dom.js';
+import { named } from './words.js';
+
+const SIGNS = {
+    ok: 'M8 1.5a6.5 6.5 0 1 0 0 13a6.5 6.5 0 0 0 0-13M5.2 8.2l2 2l3.6-4',
+    warn: 'M8 1.8L14.8 13.8H1.2ZM8 6.4v3M8 11.6v.01',
+    error: 'M5.3 1.5h5.4l3.8 3.8v5.4l-3.8 3.8H5.3l-3.8-3.8V5.3ZM5.8 5.8l4.4 4.4M10.2 5.8l-4.4 4.4',
+    other: 'M8 1.5a6.5 6.5 0 1 0 0 13a6.5 6.5 0 0 0 0-13M5 8h.01M8 8h.01M11 8h.01',
+};
+
+/** Higher is worse. A health that this page does not know counts as a warning. */
+export const badness = health => ({ ok: 0, note: 0, error: 2 })[health] ?? 1;
+
+export const problemsOf = subject => subject.findings.filter(finding => finding.severity !== 'note');
+
+/** A deployment is not called well before the doctor has looked at it. */
+export const healthOf = subject => (subject.health === 'ok' && subject.examined === false ? 'waiting' : subject.health);
+
+/** Each health has a shape of its own, so that nobody needs to tell colours apart. */
+export function sign(health) {
+    return h('svg', { class: 'sign', 'data-health': health, viewBox: '0 0 16 16', 'aria-hidden': 'true' },
+        h('path', { d: SIGNS[health] ?? SIGNS.other }));
+}
+
+export function badge(health) {
+    return h('span', { class: 'badge', 'data-health': health }, sign(health), named('health', health));
+}
+
+/** Links, of which one is the present choice. */
+export function switcher(label, name, values, present, wordsOf) {
+    return h('nav', { class: 'switcher', 'aria-label': label }, values.map(value =>
+        h('a', { href: linkTo({ [name]: value }), 'aria-current': value === present && 'true' }, wordsOf(value))));
+}
+
+/** The first items, and the others folded away. */
+export function firstAndFolded(items, count, view, summary) {
+    const others = items.slice(count);
+    return [view(items.slice(0, count)), others.length > 0 && fold('others', summary(others), () => view(others))];
+}
