@@ -1,0 +1,541 @@
+#!/bin/sh
+# Keeps a Redis or Valkey primary that comes back empty from emptying its replicas. The manual is docs/guard.md.
+# It runs in dash and in busybox, needs no program but redis-cli or valkey-cli and sleep, writes no file, and changes no server.
+
+usage() {
+  printf '%s\n' "Usage: guard.sh --self HOST:PORT OPTION... [-- SERVER ARGUMENT...]
+Run it before the server starts. It asks the other servers, and waits until this one can start without emptying them.
+Then it prints what to add to the server's arguments: nothing, or --replicaof HOST PORT. After --, it starts the server itself.
+
+  --self HOST:PORT       This server. Repeat it for each name under which the others know it
+  --peer HOST:PORT       Another data server. Repeat it, or separate addresses with commas. The list may include this server
+  --sentinel HOST:PORT   A sentinel, likewise
+  --name NAME            The name under which the sentinels monitor the primary
+  --cluster FILE         This is a node of a Redis Cluster, and FILE is its nodes.conf, which may be missing
+  --data PATH            Where this server keeps its data: its appendonlydir, its appendonly.aof or its dump.rdb
+  --wait SECONDS         How long to wait in all; default 60
+  --timeout SECONDS      How long to wait for one answer; default 2
+  --first                At the very first start: start the server instead of ending with 4
+  --user NAME            The ACL user of the data servers. The password is in REDISCLI_AUTH
+  --sentinel-user NAME   The ACL user of the sentinels. The password is in REDIS_SENTINEL_PASSWORD
+  --tls, --cacert FILE, --cacertdir DIR, --cert FILE, --key FILE, --sni NAME    As for redis-cli
+  --cli FILE             The redis-cli or valkey-cli; by default the one on the PATH
+
+Exit codes: 0 the server may start. 2 wrong usage. 3 another server holds the data and has not taken over; if that is a replica,
+the output is its HOST PORT. 4 servers that may hold the data do not answer. 5 a server refuses the guard."
+}
+
+# Lists are words with spaces between them, and replies are split into words: none of them is a pattern for files.
+set -fu
+cr=$(printf '\r')
+nl='
+'
+blanks=" $cr$nl"
+IFS=$blanks
+
+say() { printf 'guard: %s\n' "$*" >&2; }
+
+misuse() {
+  say "$* See guard.sh --help."
+  exit 2
+}
+
+among() {
+  case " $2 " in *" $1 "*) return 0 ;; esac
+  return 1
+}
+
+# An address ends up among a server's arguments, so it must be one plain word, whoever named it.
+is_address() {
+  case ${1%:*} in '' | "$1" | -* | *[!A-Za-z0-9._:%-]*) return 1 ;; esac
+  case ${1##*:} in '' | 0* | *[!0-9]* | ??????*) return 1 ;; esac
+  [ "${1##*:}" -le 65535 ]
+}
+
+# addresses OPTION LIST: sets list.
+addresses() {
+  list=''
+  IFS=",$blanks"
+  for word in $2; do
+    case $word in \[*\]:*) word=${word#?} && word=${word%%\]*}${word#*\]} ;; esac
+    case $word in *@* | */*) misuse "$1 takes HOST:PORT, not a URI. The password belongs in REDISCLI_AUTH." ;; esac
+    is_address "$word" || misuse "$1 takes HOST:PORT, such as 10.0.0.1:6379; got '$word'."
+    list="$list $word"
+  done
+  IFS=$blanks
+  [ -n "$list" ] || misuse "$1 takes HOST:PORT, such as 10.0.0.1:6379; got nothing."
+}
+
+seconds() {
+  case $2 in '' | *[!0-9]* | ???????*) misuse "$1 takes whole seconds, such as 30; got '$2'." ;; esac
+}
+
+# bounded FUNCTION ARGUMENT...: its output, and the status 124 if its time is up. redis-cli alone would wait for a frozen server for ever.
+bounded() {
+  sleep "$timeout" > /dev/null &
+  nap=$!
+  (
+    "$@" < /dev/null 2>&1 &
+    job=$!
+    trap 'kill -9 "$job"; wait "$job"; exit 124' TERM
+    wait "$job"
+    status=$?
+    kill -9 "$nap"
+    exit "$status"
+  ) &
+  runner=$!
+  if wait "$nap"; then kill "$runner"; fi
+  wait "$runner"
+} 2> /dev/null
+
+# shellcheck disable=SC2317  # bounded calls it
+client() {
+  login=$user secret=${REDISCLI_AUTH:-${VALKEYCLI_AUTH:-}}
+  [ "$2" != SENTINEL ] || login=$sentinel_user secret=${REDIS_SENTINEL_PASSWORD:-}
+  unset REDISCLI_AUTH VALKEYCLI_AUTH
+  [ -z "$secret" ] || export REDISCLI_AUTH="$secret"
+  to=$1
+  shift
+  exec "$cli" -h "${to%:*}" -p "${to##*:}" --raw ${login:+--user "$login"} ${tls:+--tls} ${cacert:+--cacert "$cacert"} \
+    ${cacertdir:+--cacertdir "$cacertdir"} ${cert:+--cert "$cert"} ${key:+--key "$key"} ${sni:+--sni "$sni"} "$@"
+}
+
+# ask ADDRESS COMMAND...: sets reply. Its status tells little: redis-cli may end with 0 after an error.
+ask() {
+  reply=$(bounded client "$@") && return
+  [ $? != 124 ] || reply="no answer within $timeout s"
+  return 1
+}
+
+# failed ADDRESS: notes why the reply is not the expected one.
+failed() {
+  why=${reply%%["$cr$nl"]*}
+  case $reply in
+    *NOAUTH* | *WRONGPASS* | *NOPERM* | *DENIED* | *'unknown command'* | *'support disabled'* | *certificate* | *'private key'* | \
+      *'nrecognized option'*) refused="$refused$1 ($why) " ;;
+    *BUSY* | *LOADING* | *'max number of clients'*) busy="$busy$1 ($why) " ;;
+    *) silent="$silent$1 (${why##*: }) " ;;
+  esac
+}
+
+# resolve HOST: sets ips. Without getent, a name is known only as it was written.
+resolve() {
+  ips=$1
+  case $1 in
+    localhost) ips="$1 127.0.0.1 ::1" ;;
+    *:*) ;;
+    *[!0-9.]*)
+      command -v getent > /dev/null || return 0
+      found=$(bounded exec getent ahosts "$1") || return 0
+      IFS=$nl
+      for entry in $found; do ips="$ips ${entry%% *}"; done
+      IFS=$blanks
+      ;;
+  esac
+}
+
+is_self() {
+  case "$selves " in *":${1##*:} "*) ;; *) return 1 ;; esac
+  resolve "${1%:*}"
+  for ip in $ips; do
+    if among "$ip:${1##*:}" "$selves"; then return 0; fi
+  done
+  return 1
+}
+
+# Whether a file of the server has keys. A server that started empty leaves files too, which have only a header.
+# shellcheck disable=SC2317  # bounded calls it
+has_keys() {
+  LC_ALL=C
+  select_db=$(printf '\376') resize_db=$(printf '\373')
+  while IFS= read -r line || [ -n "$line" ]; do
+    case $line in "SELECT$cr" | *"$select_db$resize_db"* | *"$select_db"?"$resize_db"*) return 0 ;; esac
+  done < "$1"
+  return 1
+}
+
+# Sets own: log if this server will load all that it had, snapshot if it may load an older state, and empty if it has no keys.
+inspect_disk() {
+  own=''
+  set +f
+  set -- "$data" "$data"/*.base.* "$data"/*.incr.aof
+  set -f
+  for file; do
+    [ -f "$file" ] || continue
+    [ -r "$file" ] || misuse "Cannot read $file. Run the guard as the server's user."
+    # Only a file with keys is so long that the time runs out.
+    (bounded has_keys "$file")
+    case $? in 0 | 124) ;; *) continue ;; esac
+    case $data in *.aof) own=log ;; *) if [ -d "$data" ]; then own=log; else own=snapshot; fi ;; esac
+    return
+  done
+}
+
+# field NAME: sets value, from the reply to INFO.
+field() {
+  value=''
+  case $reply in *"$nl$1:"*) value=${reply#*"$nl$1:"} && value=${value%%["$cr$nl"]*} ;; esac
+}
+
+# look ADDRESS: notes what a data server is and holds. It goes on to a replica's primary, which only then is known to be alive.
+look() {
+  ! among "$1" "$looked" || return 0
+  looked="$looked $1"
+  ! is_self "$1" || return 0
+  ask "$1" INFO
+  field role
+  role=$value
+  case $reply in
+    *_mode:sentinel*) refused="$refused$1 (it is a sentinel: name it with --sentinel) " && return ;;
+    *cluster_enabled:1*) [ -n "$nodes_file" ] || { refused="$refused$1 (it is a node of a cluster: add --cluster) " && return; } ;;
+  esac
+  [ -n "$role" ] || { failed "$1" && return; }
+  alive="$alive $1"
+  # A server that loads shows few keys or none, and one that receives a copy may have dropped its own.
+  case $reply in
+    *"${nl}loading:1"* | *async_loading:1* | *master_sync_in_progress:1*) holds=loading ;;
+    *:keys=[1-9]* | *number_of_functions:[1-9]*) holds=keys ;;
+    *rdb_changes_since_last_save:[1-9]*) holds=emptied ;;
+    *) holds=nothing ;;
+  esac
+  field master_replid
+  history=$value
+  if [ "$role" = master ]; then
+    field master_replid2
+    history=$history+$value
+    field run_id
+    primaries="$primaries $1,$holds,$history,$value"
+    return
+  fi
+  field master_host
+  above=$value
+  field master_port
+  above=$above:$value
+  field slave_repl_offset
+  case $holds:$reply in
+    *master_link_status:up*) attached="$attached $1" ;;
+    keys:* | loading:*) detached="$detached $1,$holds,$history,${value:-0},$above" ;;
+  esac
+  if is_address "$above"; then look "$above"; fi
+}
+
+# split RECORD: sets the fields of an entry of primaries or detached. The fourth is a run id, or an offset.
+split() {
+  IFS=,
+  # shellcheck disable=SC2086  # its fields
+  set -- $1
+  IFS=$blanks
+  address=$1 holds=$2 history=$3 mark=${4:-} above=${5:-}
+}
+
+# find_holder HISTORIES: sets holder to the most advanced replica that has data, of none of these histories, and has lost its primary.
+# That primary may be this server under any name, so the replica would copy whatever this server has.
+find_holder() {
+  holder='' holder_loads='' furthest=-1
+  for record in $detached; do
+    split "$record"
+    ! among "$above" "$alive" || continue
+    case +$1+ in *"+$history+"*) continue ;; esac
+    if [ "$holds" = loading ]; then
+      holder=$address holder_loads=yes
+      return
+    fi
+    [ "$mark" -le "$furthest" ] || holder=$address furthest=$mark
+  done
+}
+
+# Sets named to the primary that most of the sentinels name that answer, and adds the servers that they know to members.
+ask_sentinels() {
+  votes='' voters=0
+  for sentinel in $sentinels; do
+    ask "$sentinel" SENTINEL get-master-addr-by-name "$name"
+    before='' last=''
+    for word in $reply; do before=$last last=$word; done
+    if [ -z "$last" ]; then
+      refused="$refused$sentinel (it monitors no primary named '$name') "
+    elif is_address "$before:$last"; then
+      votes="$votes $before:$last" voters=$((voters + 1))
+      ask "$sentinel" SENTINEL replicas "$name"
+      case $reply in '' | *role-reported*) ;; *) failed "$sentinel" ;; esac
+      last='' host=''
+      for word in $reply; do
+        case $last in
+          ip) host=$word ;;
+          port) if is_address "$host:$word"; then members="$members $host:$word"; fi ;;
+        esac
+        last=$word
+      done
+    else
+      failed "$sentinel"
+    fi
+  done
+  for vote in $votes; do
+    count=0
+    for word in $votes; do [ "$word" != "$vote" ] || count=$((count + 1)); done
+    [ $((count * 2)) -le "$voters" ] || named=$vote
+  done
+  members="$named $votes $members"
+  # The sentinels that answer have told which servers there are, so the silent ones hide nothing.
+  [ "$voters" = 0 ] || silent=''
+}
+
+# Sets chosen to the record of the primary to follow, and rival if another primary has data too.
+choose_primary() {
+  chosen='' chosen_id='' chosen_has='' rival=''
+  for record in $primaries; do
+    split "$record"
+    if [ "$voters" != 0 ]; then
+      [ "$address" != "$named" ] || chosen=$record
+    elif [ "$holds" = keys ] || [ "$holds" = loading ]; then
+      if [ -z "$chosen_has" ]; then
+        chosen=$record chosen_id=$mark chosen_has=yes
+      elif [ "$mark" != "$chosen_id" ]; then
+        rival=$address
+      fi
+    else
+      chosen=${chosen:-$record}
+    fi
+  done
+}
+
+# verdict CODE TEXT [NEXT STEP]
+verdict() { code=$1 text=$2 advice=${3:-}; }
+
+# The verdict when there is no primary to follow. Only a server that finds all others empty may start without its data.
+judge_alone() {
+  find_holder ''
+  if [ "$own" = log ]; then
+    holder=''
+    verdict 0 "This server has its data in $data, and starts as configured.${refused:+ But these refuse the guard: $refused}"
+  elif [ -n "$refused" ]; then
+    verdict 5 "Cannot ask ${refused% }." "Check REDISCLI_AUTH, REDIS_SENTINEL_PASSWORD, the users and the options for TLS."
+  elif [ -n "$holder_loads" ]; then
+    verdict 3 "The replica $holder is loading its data." "Run the guard again when it has finished."
+  elif [ -n "$holder" ]; then
+    verdict 3 "The replica $holder holds the data, and has not taken over.${own:+ The snapshot $data may be older.}" \
+      "$1 redis-cli -h ${holder%:*} -p ${holder##*:} $2"
+  elif [ -n "$busy" ]; then
+    verdict 3 "Cannot tell yet what these hold: ${busy% }." "Run the guard again when they answer."
+  elif [ -n "$3" ]; then
+    verdict 3 "$3" "See what 'lockstep doctor' says of the sentinels."
+  elif [ -n "$own" ]; then
+    verdict 0 "No other server answers with data. This server has a snapshot in $data, and starts as configured."
+  elif [ -n "$silent" ] || [ -z "$alive" ]; then
+    verdict 4 "No other server answers with data.${silent:+ These may hold it: ${silent% }.}" \
+      "Start the server that has the data. If none has, as at the very first start, add --first. If one of these is this server, add it with --self."
+  else
+    verdict 0 "No other server would lose data. This server starts as configured."
+  fi
+}
+
+judge_group() {
+  members=$peers named='' voters=0
+  [ -z "$sentinels" ] || ask_sentinels
+  unasked=$refused
+  for member in $members; do look "$member"; done
+  choose_primary
+  if [ -z "$chosen" ] || { [ "$voters" = 0 ] && [ -n "$unasked" ]; }; then
+    pending=''
+    for record in $primaries; do
+      split "$record"
+      case $holds in keys | loading) pending="$address is a primary with data, but the sentinels do not name it." ;; esac
+    done
+    [ -z "$attached" ] || pending=${pending:-"These replicas follow a primary that the guard cannot follow:$attached."}
+    judge_alone "${sentinels:+If the sentinels cannot promote it, see what 'lockstep doctor' says. }To promote it yourself:" \
+      'REPLICAOF NO ONE' "$pending"
+    return
+  fi
+  split "$chosen"
+  primary=$address primary_holds=$holds
+  find_holder "$history"
+  if [ -n "$rival" ]; then
+    holder=''
+    verdict 3 "Both $primary and $rival are primaries with data." "Decide which one stays primary: 'lockstep doctor' shows how."
+  elif [ -n "$holder" ]; then
+    verdict 3 "The replica $holder holds data that the primary $primary has not taken over." \
+      "Promote that replica, or make it follow $primary if its data may go."
+  elif [ -n "$own" ] && [ "$primary_holds" = nothing ]; then
+    verdict 3 "The primary $primary is empty, and this server has data in $data, which it would lose as a replica." \
+      "Stop that primary, or move the files away if the data may go."
+  else
+    arguments="--replicaof ${primary%:*} ${primary##*:}"
+    verdict 0 "$primary is the primary. This server starts as its replica."
+  fi
+}
+
+# node LINE: sets the fields of a line of CLUSTER NODES or nodes.conf. Fails for any other line.
+node() {
+  # shellcheck disable=SC2086  # its fields
+  set -- $1
+  [ $# -ge 8 ] || return 1
+  case $2 in *:*@*) ;; *) return 1 ;; esac
+  id=$1 address=${2%%@*} flags=$3 above=$4 link=$8 slots=${9:-}
+  case $tls$2 in yes*,tls-port=[1-9]*) value=${2#*,tls-port=} && address=${address%:*}:${value%%,*} ;; esac
+}
+
+# each_node FUNCTION TEXT
+each_node() {
+  IFS=$nl
+  for line in $2; do
+    IFS=$blanks
+    if node "$line"; then "$1"; fi
+  done
+  IFS=$blanks
+}
+
+# shellcheck disable=SC2317  # each_node calls it
+note_known() {
+  case $flags in
+    *myself*) my_id=$id ;;
+    *) if is_address "$address"; then peers="$peers $address"; fi ;;
+  esac
+}
+
+# Replicas follow an address, so they also copy a node that has lost its id. Such a node may be any lost one with its port.
+# shellcheck disable=SC2317  # each_node calls it
+note_mine() {
+  [ -z "$slots" ] || formed=yes
+  if [ "$id" != "$my_id" ] && ! is_self "$address"; then
+    case "$my_id$link$selves " in disconnected*":${address##*:} "*) ;; *) return ;; esac
+  fi
+  mine="$mine $id"
+  [ -z "$slots" ] || owner=yes
+}
+
+# shellcheck disable=SC2317  # each_node calls it
+note_follower() {
+  if among "$above" "$mine" && is_address "$address"; then followers="$followers $address"; fi
+}
+
+read_view() {
+  formed=''
+  each_node note_mine "$1"
+  each_node note_follower "$1"
+}
+
+# A node takes no --replicaof. Once a replica has its slots, it learns so from the others and becomes a replica by itself.
+judge_cluster() {
+  mine='' owner='' followers='' views=0 asked=''
+  for peer in $peers; do
+    if among "$peer" "$asked" || is_self "$peer"; then continue; fi
+    asked="$asked $peer"
+    ask "$peer" CLUSTER NODES
+    case $reply in *myself*) ;; *) failed "$peer" && continue ;; esac
+    answered=$peer
+    read_view "$reply"
+    [ -z "$formed" ] || views=$((views + 1))
+    # One node may lag behind; to ask all of a large cluster would take long.
+    [ "$views" -lt 3 ] || break
+  done
+  if [ "$views" = 0 ]; then read_view "$stored"; else silent='' busy='' refused=''; fi
+  for follower in $followers; do look "$follower"; done
+  # The slots have another owner, which the silent replicas will follow.
+  [ "$views" = 0 ] || [ -n "$owner" ] || silent=''
+  [ -z "$answered" ] || alive="$alive cluster"
+  judge_alone "If no majority of the primaries is left to elect it, promote it yourself:" 'CLUSTER FAILOVER TAKEOVER' ''
+}
+
+stop_clock() {
+  [ -n "$clock" ] || return 0
+  kill -9 "$clock"
+  wait "$clock"
+  clock=''
+} 2> /dev/null
+
+selves='' peers='' sentinels='' name='' nodes_file='' data='' patience=60 timeout=2 first='' cli='' clock='' own=''
+user='' sentinel_user='' tls='' cacert='' cacertdir='' cert='' key='' sni=''
+while [ $# -gt 0 ]; do
+  option=$1
+  shift
+  case $option in
+    --) if [ $# -gt 0 ]; then break; else misuse "Expected the server's command after --."; fi ;;
+    -h | --help) usage && exit ;;
+    --first) first=yes && continue ;;
+    --tls) tls=yes && continue ;;
+    -a* | --pass*) misuse "A password on a command line is visible to all. Put it in REDISCLI_AUTH." ;;
+    --*=*) value=${option#*=} option=${option%%=*} ;;
+    --*) value=${1:-} && { [ $# = 0 ] || shift; } ;;
+    *) misuse "Found a word that belongs to no option. The server's command goes after --." ;;
+  esac
+  case $option in
+    --self) addresses "$option" "$value" && selves=$selves$list ;;
+    --peer) addresses "$option" "$value" && peers=$peers$list ;;
+    --sentinel) addresses "$option" "$value" && sentinels=$sentinels$list ;;
+    --wait) seconds "$option" "$value" && patience=$value ;;
+    --timeout) seconds "$option" "$value" && timeout=$value ;;
+    --name) name=$value ;;
+    --cluster) nodes_file=$value ;;
+    --data) data=$value ;;
+    --cli) cli=$value ;;
+    --user) user=$value ;;
+    --sentinel-user) sentinel_user=$value ;;
+    --cacert) cacert=$value ;;
+    --cacertdir) cacertdir=$value ;;
+    --cert) cert=$value ;;
+    --key) key=$value ;;
+    --sni) sni=$value ;;
+    *) misuse "There is no option $option." ;;
+  esac
+  case $value in '' | --*) misuse "$option needs a value." ;; esac
+done
+
+[ -n "$selves" ] || misuse "Name this server with --self HOST:PORT."
+[ -n "$peers$sentinels$nodes_file" ] || misuse "Name the other servers with --peer, --sentinel or --cluster."
+[ -z "$sentinels" ] || [ -z "$nodes_file" ] || misuse "A cluster has no sentinels. Leave out --sentinel or --cluster."
+[ "${sentinels:+both}" = "${name:+both}" ] || misuse "--sentinel and --name go together. Add the missing one."
+[ "$timeout" -gt 0 ] || misuse "--timeout must be 1 second or more."
+[ -n "$tls" ] || [ -z "$cacert$cacertdir$cert$key$sni" ] || misuse "The options for certificates need --tls."
+[ -z "$user" ] || [ -n "${REDISCLI_AUTH:-${VALKEYCLI_AUTH:-}}" ] || misuse "--user needs its password in REDISCLI_AUTH."
+[ -z "$sentinel_user" ] || [ -n "${REDIS_SENTINEL_PASSWORD:-}" ] || misuse "--sentinel-user needs its password in REDIS_SENTINEL_PASSWORD."
+[ -n "$cli" ] || cli=$(command -v redis-cli || command -v valkey-cli) ||
+  misuse "Found no redis-cli or valkey-cli on the PATH. Install one, or name it with --cli."
+# A client that does not run would look like servers that do not answer.
+"$cli" --version > /dev/null 2>&1 || misuse "Cannot run $cli. Name a redis-cli or valkey-cli with --cli."
+command -v sleep > /dev/null || misuse "Found no sleep on the PATH."
+
+my_id='' stored=''
+if [ -n "$nodes_file" ] && [ -e "$nodes_file" ]; then
+  { [ -f "$nodes_file" ] && [ -r "$nodes_file" ]; } || misuse "Cannot read the file $nodes_file. --cluster takes the node's nodes.conf."
+  while IFS= read -r line || [ -n "$line" ]; do stored=$stored$line$nl; done < "$nodes_file"
+  each_node note_known "$stored"
+fi
+[ -z "$data" ] || inspect_disk
+
+trap stop_clock EXIT
+trap 'exit 129' HUP
+trap 'exit 130' INT
+trap 'exit 143' TERM
+# The time of day may jump while a machine boots; a sleep does not.
+sleep "$patience" > /dev/null 2>&1 &
+clock=$!
+
+for self in $selves; do
+  ask "$self" INFO
+  case $reply in *run_id:* | *NOAUTH*) misuse "A server already answers at $self. --self names the server that is about to start." ;; esac
+  resolve "${self%:*}"
+  for ip in $ips; do selves="$selves $ip:${self##*:}"; done
+done
+
+said=''
+while :; do
+  looked='' alive='' answered='' primaries='' attached='' detached='' silent='' busy='' refused='' arguments=''
+  if [ -n "$nodes_file" ]; then judge_cluster; else judge_group; fi
+  case $code in 0 | 5) break ;; esac
+  { [ "$patience" -gt 0 ] && kill -0 "$clock" 2> /dev/null; } || break
+  [ "$text" = "$said" ] || say "$text Waiting, for $patience s in all.${holder:+ $advice}"
+  said=$text
+  sleep 1
+done
+stop_clock
+
+if [ "$code" = 4 ] && [ -n "$first" ]; then verdict 0 "$text This server starts as configured, because of --first."; fi
+if [ "$code" != 0 ]; then
+  say "This server must not start. $text"
+  say "$advice"
+  [ "$code" != 3 ] || [ -z "$holder" ] || [ -n "$holder_loads" ] || printf '%s %s\n' "${holder%:*}" "${holder##*:}"
+  exit "$code"
+fi
+say "$text"
+# shellcheck disable=SC2086  # three words or none
+[ $# = 0 ] || exec "$@" $arguments
+[ -z "$arguments" ] || printf '%s\n' "$arguments"
