@@ -3,7 +3,7 @@
 import { h } from './dom.js';
 import { notes, problems } from './findings.js';
 import { badge } from './parts.js';
-import { bytes, duration, listed, named, say, time } from './words.js';
+import { bytes, duration, named, say, time } from './words.js';
 
 export function copyList(copies) {
     return copies.length > 0 && h('section', { key: 'copies', id: 'copies', class: 'part' },
@@ -29,12 +29,14 @@ function figure(key, value, ...more) {
 function figures({ state, reached }) {
     const present = (reached && state) || {};
     const phase = state && named('phase', state.phase);
+    const left = present.secondsLeft != null && say('copy.left', { duration: duration(present.secondsLeft * 1000) });
+    const lag = [present.lagMillis != null && duration(present.lagMillis), present.lagBytes != null && bytes(present.lagBytes)];
     return [
         reached
-            ? figure('copy.phase', phase, present.secondsLeft != null && say('copy.left', { duration: duration(present.secondsLeft * 1000) }))
+            ? figure('copy.phase', phase, left)
             : figure('copy.phase', say('copy.unreached'), phase && say('copy.was', { phase })),
         figure('copy.rate', rate(present)),
-        figure('copy.lag', present.lagMillis != null && duration(present.lagMillis), present.lagBytes != null && bytes(present.lagBytes)),
+        figure('copy.lag', ...lag),
         state?.comparison ? comparison(state.comparison) : figure('copy.comparison', state && say('copy.uncompared')),
     ];
 }
@@ -49,6 +51,7 @@ function rate({ keysPerSecond, commandsPerSecond }) {
 function comparison({ at, verdict, keys, different, example }) {
     const failed = verdict === 'failed';
     return figure('copy.comparison', named('verdict', verdict),
-        listed(time(at), !failed && say('copy.compared', { keys, different })),
+        time(at),
+        !failed && say('copy.compared', { keys, different }),
         example && (failed ? h('span', { lang: 'en' }, example) : say('copy.example', { key: example })));
 }

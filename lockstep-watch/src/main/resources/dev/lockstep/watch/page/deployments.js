@@ -2,7 +2,7 @@
 
 import { RANGES, linkTo } from './choices.js';
 import { h } from './dom.js';
-import { costOf, eventList, eventsOf } from './events.js';
+import { costsOf, eventList, eventsOf } from './events.js';
 import { headline, notes, problems } from './findings.js';
 import { badge, badness, firstAndFolded, healthOf, problemsOf, sign, switcher } from './parts.js';
 import { picture } from './picture.js';
@@ -78,7 +78,7 @@ export function detail(deployment, past, range, now) {
             h('span', {}, listed(named('kind', deployment.kind), deployment.serverVersion, size(deployment)))),
         failover && h('p', { key: 'failover', class: 'recent' },
             h('a', { href: '#events' }, say('deployment.failover', { time: time(failover.at) })),
-            h('span', {}, costOf(failover))),
+            h('span', {}, listed(...costsOf(failover)))),
         toDo && h('section', { key: 'problems' }, h('h3', {}, say('findings.title')), toDo),
         notes(deployment),
         servers(deployment, now),

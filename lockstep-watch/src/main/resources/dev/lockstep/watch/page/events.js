@@ -14,13 +14,14 @@ export function eventsOf(deployment, history) {
 }
 
 /** A watcher sees offsets only now and then, so it can name a loss but never rule one out. */
-export function costOf(event) {
+export function costsOf(event) {
     const writesStopped = event.kind === 'failover' || event.kind === 'outage';
-    return listed(
+    return [
         event.outageMillis != null && say(writesStopped ? 'cost.outage' : 'cost.silent', { duration: duration(event.outageMillis) }),
         event.lostBytes > 0 && say('cost.lost', { bytes: bytes(event.lostBytes) }),
         event.keptUntil && say('cost.kept', { time: time(event.keptUntil) }),
-        event.kind === 'new-history' && say('cost.anew'));
+        event.kind === 'new-history' && say('cost.anew'),
+    ].filter(Boolean);
 }
 
 export function eventList(events, kind) {
@@ -41,5 +42,5 @@ function row(event, kind) {
         h('td', {},
             what === event.kind ? listed(what, event.server) : what,
             kind === 'cluster' && event.shard && h('small', {}, ' ', say('shard.name', { name: event.shard }))),
-        h('td', {}, costOf(event)));
+        h('td', {}, costsOf(event).map(cost => h('p', {}, cost))));
 }

@@ -134,7 +134,8 @@ function legend() {
         h('circle', { cx: 5, cy: 4, r: 3.5 }));
     return h('p', { class: 'legend', 'aria-hidden': 'true' },
         STATES.map(state => h('span', {}, mark(state), named('state', state))),
-        h('span', {}, flag, say('picture.takeover')));
+        h('span', {}, flag, say('picture.takeover')),
+        h('span', { class: 'swipe' }, say('picture.swipe')));
 }
 
 const spanInWords = span => say('picture.span', { state: named('state', span.state), from: time(span.from), to: time(span.to) });

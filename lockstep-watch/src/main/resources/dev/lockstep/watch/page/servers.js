@@ -44,14 +44,16 @@ function shardCard(shard, kind, now) {
 }
 
 function sentinelCard(sentinels) {
-    return h('div', { key: 'sentinels', class: 'panel shard', 'data-health': sentinels.every(each => each.reachable) ? 'ok' : 'warn' },
+    const health = sentinels.every(each => each.reachable) ? 'ok' : 'warn';
+    return h('div', { key: 'sentinels', class: 'panel shard', 'data-health': health },
         h('h4', {}, say('servers.sentinels')),
         h('ul', {}, sentinels.map(each => row({ ...each, state: each.reachable ? 'answers' : 'no-answer' }))));
 }
 
 function detail(node, now) {
     if (!isWell(node)) {
-        return node.since && say('node.for', { duration: duration(Math.max(1, Math.round((now - Date.parse(node.since)) / 1000)) * 1000) });
+        const seconds = Math.max(1, Math.round((now - Date.parse(node.since)) / 1000));
+        return node.since && say('node.for', { duration: duration(seconds * 1000) });
     }
     if (node.state === 'primary' || node.lagBytes == null) {
         return null;
@@ -64,6 +66,6 @@ function row({ address, state, problem }, more) {
     return h('li', { key: address, class: 'node', 'data-state': state },
         mark(state),
         h('span', { class: 'address' }, address),
-        h('span', { class: 'state' }, h('b', {}, named('state', state)), more && ` · ${more}`),
-        problem && h('small', { lang: 'en' }, problem));
+        h('span', { class: 'state' }, h('b', {}, named('state', state))),
+        (more || problem) && h('small', {}, more, more && problem && ' · ', problem && h('span', { lang: 'en' }, problem)));
 }

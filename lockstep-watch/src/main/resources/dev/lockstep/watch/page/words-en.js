@@ -77,6 +77,7 @@ export default {
     'picture.peak': 'The worst lag of a replica was {lag}, at {time}.',
     'picture.top': 'up to {lag}',
     'picture.takeover': 'new primary',
+    'picture.swipe': 'Swipe the picture for earlier times.',
     'picture.loading': 'Loading the history…',
     'picture.failed': 'Watch did not send the history. This page keeps asking.',
     'picture.empty': 'Watch has seen no server in this range of time.',

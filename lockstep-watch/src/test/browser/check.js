@@ -1,0 +1,138 @@
+// Brings about each state on real servers, and checks what the page of a real watch shows. .ci/page runs it.
+
+import assert from 'node:assert/strict';
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { chromium } from 'playwright-core';
+import { faults, look, open } from './looks.js';
+import { freePort, lockstep, send, stopAll, until, up, writer } from './processes.js';
+
+const RATE = 300;
+const shots = process.argv[2];
+const scratch = mkdtempSync(`${tmpdir()}/lockstep-page-`);
+const addressOf = server => `${server.host}:${server.port}`;
+const markup = what => `<u>${what}</u><script>alert(1)</script>&amp;`;
+const shows = (page, selector, hasText) => page.locator(selector, { hasText }).first().waitFor({ timeout: 90_000 });
+let browser;
+
+async function startWatch(history, ...subjects) {
+    const command = lockstep('watch', ...subjects, '--listen', '0', '--history', `${scratch}/${history}`);
+    return { stop: command.stop, page: await open(browser, `${await command.prints(/http:\/\/\S+\//)}?range=5m`) };
+}
+
+async function aCopyFallsBehind(page, primary) {
+    await send(primary, ...Array.from({ length: 25 * RATE }, (_, i) => ['SET', `cart:${i % 500}`, i]));
+    await shows(page, '#copies [data-code=copy-behind]');
+    await look(page, shots, 'copy-behind');
+    await shows(page, 'h1[data-health=ok]');
+}
+
+/** The page stays open, and the reader is in the middle of something. */
+async function thePrimaryIsKilled(page, primary, writes) {
+    await page.locator('#history summary').last().focus();
+    await page.keyboard.press('Enter');
+    await page.evaluate(() => {
+        window.focused = document.activeElement;
+        getSelection().selectAllChildren(document.querySelector('#deployment .about code'));
+        new MutationObserver(() => (window.shownAt ??= document.querySelector('[data-kind=failover]') && Date.now()))
+            .observe(document.body, { childList: true, subtree: true });
+    });
+    const selected = await page.evaluate(() => String(getSelection()));
+    process.kill(primary.pid, 'SIGKILL');
+    const [successor, wroteAt] = await until('a new primary', () => [...writes.firstWrites].find(([server]) => server !== primary));
+    await shows(page, '[data-kind=failover]', `${addressOf(successor)} took over from ${addressOf(primary)}`);
+    await shows(page, '[data-kind=failover]', 'without writes');
+    await shows(page, '.node[data-state=primary]', addressOf(successor));
+    await shows(page, '.node[data-state=no-answer]', addressOf(primary));
+    await shows(page, '.in-words', 'no answer');
+    await shows(page, '.scroller .flag circle');
+    assert.equal(await page.locator('.node[data-state=primary]').count(), 1);
+    assert.deepEqual(await page.evaluate(() => [document.activeElement === window.focused, String(getSelection())]), [true, selected]);
+    console.log(`The page showed the failover ${(await page.evaluate('shownAt')) - wroteAt} ms after the new primary's first write`);
+    await page.keyboard.press('Enter');
+    await page.evaluate(() => getSelection().removeAllRanges());
+    await look(page, shots, 'failover');
+    return successor;
+}
+
+async function aReplicaDies(page, replica) {
+    process.kill(replica.pid, 'SIGKILL');
+    await shows(page, '.node[data-state=no-answer]', addressOf(replica));
+    await shows(page, '[data-code=replica-down] summary', '1 more like this');
+    await look(page, shots, 'dead-replica');
+}
+
+async function namesStayText(sentinels, target, copyUrl) {
+    const [server] = target.dataNodes;
+    const [sentinel] = sentinels;
+    assert.match(await send(sentinel, ['SENTINEL', 'MONITOR', markup('group'), server.host, server.port, 1]), /^\+OK/);
+    await send(server, ['SET', markup('key'), 'only here']);
+    const uri = `redis-sentinel://${addressOf(sentinel)}#${encodeURIComponent(markup('group'))}`;
+    const { page, stop } = await startWatch('markup', `${markup('name')}=${uri}`, '--copy', `${markup('copy')}=${copyUrl}`);
+    await shows(page, '#name', markup('name'));
+    await shows(page, '#servers h4', markup('group'));
+    await shows(page, '#copies h3', markup('copy'));
+    await shows(page, '#copies .figures', markup('key'));
+    // If a server announced such an address, watch would look it up in the DNS. So it is put into watch's answers.
+    await page.route('**/api/**', async route => {
+        const body = await (await route.fetch()).text();
+        await route.fulfill({ body: body.replaceAll('127.0.0.1', markup('host')), contentType: 'application/json' });
+    });
+    await shows(page, '.node', markup('host'));
+    await shows(page, '.lanes', markup('host'));
+    await look(page, shots, 'markup');
+    assert.equal(await page.locator('body u, body script').count(), 0, 'a name became markup');
+    await page.unrouteAll({ behavior: 'wait' });
+    await page.close();
+    await stop();
+}
+
+async function check() {
+    const [shop, standby] = await Promise.all([up('sentinel', '--replicas', '3'), up('standalone', '--replicas', '1')]);
+    const primary = shop.dataNodes.find(server => server.role === 'primary');
+    const writes = writer(shop.dataNodes);
+    const port = await freePort();
+    const copyUrl = `http://127.0.0.1:${port}`;
+    lockstep('sync', '--from', shop.uri, '--to', standby.uri, '--spool', `${scratch}/spool`, '--listen', `${port}`,
+        '--rate', `${RATE}`, '--verify-every', '5s');
+    browser = await chromium.launch({ executablePath: process.env.CHROMIUM, args: ['--disable-gpu', '--disable-quic'] });
+    const { page, stop } = await startWatch('history', `shop=${shop.uri}`, `standby=${standby.uri}`, '--copy', `to-standby=${copyUrl}`);
+
+    await page.locator('.tile', { hasText: 'shop' }).click();
+    assert.match(page.url(), /deployment=shop/);
+    await shows(page, '#copies .figures', 'equal');
+    await shows(page, 'h1[data-health=ok]');
+    await look(page, shots, 'all-well');
+    await aCopyFallsBehind(page, primary);
+    const successor = await thePrimaryIsKilled(page, primary, writes);
+    await aReplicaDies(page, shop.dataNodes.find(server => server !== primary && server !== successor));
+    await namesStayText(shop.sentinels, standby, copyUrl);
+
+    writes.stop();
+    await shop.stop();
+    await shows(page, '#deployment .title', 'No server answers');
+    await look(page, shots, 'no-server');
+
+    page.removeAllListeners('console'); // the browser reports each request that fails
+    await stop();
+    await shows(page, '#lost', /since \d\d:\d\d:\d\d/);
+    await shows(page, '#announcement', 'No news from watch');
+    await look(page, shots, 'no-watch');
+    assert.deepEqual(faults, []);
+}
+
+async function cleanUp() {
+    await Promise.all([browser?.close(), stopAll()]);
+    rmSync(scratch, { recursive: true, force: true });
+}
+
+['SIGINT', 'SIGTERM', 'SIGHUP'].forEach(signal => process.on(signal, () => cleanUp().finally(() => process.exit(130))));
+try {
+    await check();
+    console.log(`The page is right. Its screenshots are in ${shots}`);
+} catch (error) {
+    await browser?.contexts().at(-1)?.pages()[0]?.screenshot({ path: `${shots}/failed.png`, fullPage: true });
+    throw error;
+} finally {
+    await cleanUp();
+}
