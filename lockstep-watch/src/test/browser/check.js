@@ -21,7 +21,7 @@ async function startWatch(history, ...subjects) {
 }
 
 async function aCopyFallsBehind(page, primary) {
-    await send(primary, ...Array.from({ length: 25 * RATE }, (_, i) => ['SET', `cart:${i % 500}`, i]));
+    await send(primary, ...Array.from({ length: 20 * RATE }, (_, i) => ['SET', `cart:${i % 500}`, i]));
     await shows(page, '#copies [data-code=copy-behind]');
     await look(page, shots, 'copy-behind');
     await shows(page, 'h1[data-health=ok]');
@@ -51,6 +51,8 @@ async function thePrimaryIsKilled(page, primary, writes) {
     console.log(`The page showed the failover ${(await page.evaluate('shownAt')) - wroteAt} ms after the new primary's first write`);
     await page.keyboard.press('Enter');
     await page.evaluate(() => getSelection().removeAllRanges());
+    await until('the other replicas to follow', async () => (await page.locator('.node[data-state=replica]').count()) === 2);
+    await shows(page, '[data-code=replica-down]');
     await look(page, shots, 'failover');
     return successor;
 }
@@ -118,7 +120,7 @@ async function check() {
     await shows(page, '#lost', /since \d\d:\d\d:\d\d/);
     await shows(page, '#announcement', 'No news from watch');
     await look(page, shots, 'no-watch');
-    assert.deepEqual(faults, []);
+    assert.equal(faults.length, 0, 'the looks have faults');
 }
 
 async function cleanUp() {
@@ -131,6 +133,7 @@ try {
     await check();
     console.log(`The page is right. Its screenshots are in ${shots}`);
 } catch (error) {
+    faults.forEach(fault => console.error(fault));
     await browser?.contexts().at(-1)?.pages()[0]?.screenshot({ path: `${shots}/failed.png`, fullPage: true });
     throw error;
 } finally {

@@ -27,14 +27,19 @@ export function lockstep(...words) {
     const child = spawn(program, [...first, ...words], { stdio: ['ignore', 'pipe', 'pipe'] });
     const printed = { stdout: '', stderr: '' };
     running.add(child);
-    child.on('close', () => running.delete(child));
+    child.on('close', () => {
+        running.delete(child);
+        if (!child.killed) {
+            console.error(`lockstep ${words.join(' ')} has ended by itself: ${printed.stderr}`);
+        }
+    });
     Object.keys(printed).forEach(stream => child[stream].on('data', text => (printed[stream] += text)));
     return {
         stop: () => stop(child),
         /** The first match on stdout. */
         prints: pattern => until(`the output of ${words[0]}`, () => {
             if (!running.has(child)) {
-                throw new Error(`lockstep ${words.join(' ')} has ended: ${printed.stderr}`);
+                throw new Error(`${words[0]} has ended without printing ${pattern}`);
             }
             return printed.stdout.match(pattern)?.[0];
         }),

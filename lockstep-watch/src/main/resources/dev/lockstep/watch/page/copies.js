@@ -52,6 +52,6 @@ function comparison({ at, verdict, keys, different, example }) {
     const failed = verdict === 'failed';
     return figure('copy.comparison', named('verdict', verdict),
         time(at),
-        !failed && say('copy.compared', { keys, different }),
+        !failed && say('copy.compared', { n: keys, different }),
         example && (failed ? h('span', { lang: 'en' }, example) : say('copy.example', { key: example })));
 }

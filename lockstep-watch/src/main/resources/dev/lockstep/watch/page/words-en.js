@@ -119,7 +119,7 @@ export default {
     'copy.commands': '{n} command/s|{n} commands/s',
     'copy.left': 'about {duration} left',
     'copy.uncompared': 'none yet',
-    'copy.compared': '{different} of {keys} keys differ',
+    'copy.compared': '{n} key compared, {different} different|{n} keys compared, {different} different',
     'copy.example': 'such as {key}',
     'phase.connecting': 'connecting',
     'phase.full-copy': 'full copy',

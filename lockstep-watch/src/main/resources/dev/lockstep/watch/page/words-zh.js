@@ -119,7 +119,7 @@ export default {
     'copy.commands': '{n} 命令/秒',
     'copy.left': '约剩 {duration}',
     'copy.uncompared': '尚未校验',
-    'copy.compared': '{keys} 个键中有 {different} 个不一致',
+    'copy.compared': '{n} 个键中有 {different} 个不一致',
     'copy.example': '例如 {key}',
     'phase.connecting': '连接中',
     'phase.full-copy': '全量同步',
