@@ -11,6 +11,7 @@ import picocli.CommandLine.Mixin;
             UpCommand.class,
             StatusCommand.class,
             DoctorCommand.class,
+            WatchCommand.class,
             SwitchoverCommand.class,
             SyncCommand.class,
             VerifyCommand.class,
@@ -47,6 +48,8 @@ final class LockstepCommand implements Callable<Integer> {
                       shows the primary, and how far behind each replica is
                   %1$s doctor 'redis-sentinel://127.0.0.1:26379#mymaster'
                       finds what will lose data, or keep a failover from succeeding
+                  %1$s watch 'redis-sentinel://127.0.0.1:26379#mymaster'
+                      serves a page, metrics and alarms, until Ctrl-C
                   %1$s switchover 'redis-sentinel://127.0.0.1:26379#mymaster'
                       makes a replica the primary without losing a write
                   %1$s sync --from redis://old:6379 --to redis-cluster://new:7000

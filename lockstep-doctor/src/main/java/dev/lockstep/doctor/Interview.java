@@ -45,7 +45,7 @@ final class Interview {
      *
      * @param now monotonic nanoseconds
      * @param patient whether to ask also the servers that have just missed the watcher's poll. A late server is not dead, but finding
-     *     that out takes time
+     *     that out takes time. Only a patient interview tries logins
      */
     ObservedFacts facts(Set<Question> wanted, boolean patient, long now) {
         Set<Question> questions = EnumSet.copyOf(wanted);
@@ -73,7 +73,7 @@ final class Interview {
                 heard,
                 Electorate.of(views),
                 doubts(told),
-                questions.contains(Question.SETTINGS) ? tried(told, heard) : TrialResults.NOTHING,
+                patient && questions.contains(Question.SETTINGS) ? tried(told, heard) : TrialResults.NOTHING,
                 certificates.get());
     }
 

@@ -11,7 +11,9 @@ import dev.lockstep.topology.TopologyWatcher;
 import io.lettuce.core.RedisCommandInterruptedException;
 import java.time.Duration;
 import java.time.Instant;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -23,7 +25,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class Observation implements AutoCloseable {
 
-    private static final int THREADS = 2;
+    static final int THREADS = 2;
     /** A running server answers or fails much sooner, but a JVM that has just started may be slow to notice. */
     private static final Duration TIME_TO_ASK = Duration.ofSeconds(10);
     /** A primary may name a replica by an address that the watcher never lists. */
@@ -33,8 +35,9 @@ public final class Observation implements AutoCloseable {
     private static final long SECOND_LOOK_MILLIS = 1_000;
 
     private final Deployment deployment;
-    private final CertificateWatch certificates = new CertificateWatch();
-    private final NetworkThreads threads;
+    /** Null if they are those of an {@link Observatory}. */
+    private final @Nullable NetworkThreads threads;
+
     private final TopologyWatcher watcher;
     private final Interview interview;
     private @Nullable Long begun;
@@ -42,6 +45,7 @@ public final class Observation implements AutoCloseable {
     /** Begins to watch; {@link #awaitPrimary} says whether there is a primary. */
     public Observation(Deployment deployment) {
         this.deployment = deployment;
+        CertificateWatch certificates = new CertificateWatch();
         this.threads = NetworkThreads.start(THREADS, certificates);
         boolean opened = false;
         try {
@@ -53,6 +57,30 @@ public final class Observation implements AutoCloseable {
             }
         }
         this.interview = new Interview(deployment, watcher, () -> certificates.seen(Instant.now()));
+    }
+
+    /** With certificates of other deployments among those that were seen. */
+    Observation(Deployment deployment, TopologyWatcher watcher, CertificateWatch certificates) {
+        this.deployment = deployment;
+        this.threads = null;
+        this.watcher = watcher;
+        this.interview = new Interview(deployment, watcher, () -> {
+            Map<NodeAddress, CertificateLife> own = certificates.seen(Instant.now());
+            own.keySet().retainAll(addresses());
+            return own;
+        });
+    }
+
+    private Set<NodeAddress> addresses() {
+        Set<NodeAddress> addresses = new HashSet<>(deployment.seeds());
+        watcher.sentinels().forEach(sentinel -> addresses.add(sentinel.address()));
+        nodes().forEach(node -> addresses.add(node.address()));
+        return addresses;
+    }
+
+    private Stream<Node> nodes() {
+        return watcher.seen().shards().stream()
+                .flatMap(shard -> Stream.concat(Stream.ofNullable(shard.primary()), shard.replicas().stream()));
     }
 
     /** Returns when the primaries are verified; throws a {@link TopologyException} if there is none, and goes on watching. */
@@ -90,6 +118,18 @@ public final class Observation implements AutoCloseable {
     private boolean mayMissAReplica(ObservedFacts facts) {
         return deployment.mode() == Deployment.Mode.STANDALONE
                 && facts.shards().stream().anyMatch(ShardServers::repeatsFullCopies);
+    }
+
+    /**
+     * What is wrong with how the deployment is set up: the findings that a snapshot lacks. Takes a second, and tries no login, because
+     * a server would note each refused one in its {@code ACL LOG} again and again.
+     */
+    public List<Finding> setUpFindings() {
+        ObservedFacts first = interview.facts(Set.of(Question.INFO), false, System.nanoTime());
+        pause(SECOND_LOOK_MILLIS);
+        List<Rule> rules = Rule.all().stream().filter(rule -> !rule.passing()).toList();
+        ObservedFacts now = look(rules, false);
+        return Report.of(now, Rule.findings(rules, now.since(first))).findings();
     }
 
     /** All that is wrong with the deployment, now and as it is set up. */
@@ -147,9 +187,7 @@ public final class Observation implements AutoCloseable {
 
     private boolean isAsked() {
         return watcher.sentinels().stream().allMatch(SentinelView::isAsked)
-                && watcher.seen().shards().stream()
-                        .flatMap(shard -> Stream.concat(Stream.ofNullable(shard.primary()), shard.replicas().stream()))
-                        .allMatch(Node::isAsked);
+                && nodes().allMatch(Node::isAsked);
     }
 
     /** Whether the topology has every replica that a primary lists. In a cluster the slot map lists them all. */
@@ -171,6 +209,8 @@ public final class Observation implements AutoCloseable {
     @Override
     public void close() {
         watcher.close();
-        threads.close();
+        if (threads != null) {
+            threads.close();
+        }
     }
 }

@@ -32,6 +32,7 @@ final class ClusterShards implements Shards {
 
     private final ProbeContext context;
     private final DataNodes nodes;
+    private final MapRounds rounds;
     private final Map<String, ShardWatch> watches = new LinkedHashMap<>();
     private final Set<NodeAddress> candidates = new HashSet<>();
 
@@ -48,6 +49,7 @@ final class ClusterShards implements Shards {
     ClusterShards(ProbeContext context) {
         this.context = context;
         this.nodes = new DataNodes(context);
+        this.rounds = new MapRounds(context.clock().getAsLong());
     }
 
     @Override
@@ -55,6 +57,9 @@ final class ClusterShards implements Shards {
         read(now);
         follow(now);
         seat();
+        if (context.monitor() != null) {
+            rounds.duty(nodes.all(), now);
+        }
         long due = observe(now);
         boolean turned = false;
         for (ShardRoster.Seat seat : roster.seats()) {
@@ -88,6 +93,7 @@ final class ClusterShards implements Shards {
         SlotDecision before = decision;
         decision = SlotDecision.of(before, words, deaf);
         if (!decision.equals(before)) {
+            rounds.changed();
             context.names().are(aliases(words));
             moved(before);
             roster = ShardRoster.of(roster, decision);

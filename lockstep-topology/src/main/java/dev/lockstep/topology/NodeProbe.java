@@ -8,6 +8,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -55,20 +56,26 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
         CompletableFuture<@Nullable String> server = identified
                 ? CompletableFuture.completedFuture(null)
                 : commands.info("server").toCompletableFuture().thenApply(text -> text);
-        boolean wanted = context.cluster() && (urgent || suspected || mapNow || now - mapAskedAt >= MAP_POLL);
+        boolean monitored = context.monitor() != null;
+        CompletableFuture<String> persistence = monitored && (urgent || suspected)
+                ? commands.info("persistence").toCompletableFuture()
+                : CompletableFuture.completedFuture("");
+        boolean mapIsOld = !monitored && now - mapAskedAt >= MAP_POLL;
+        boolean wanted = context.cluster() && (urgent || suspected || mapNow || mapIsOld);
         CompletableFuture<@Nullable MapAnswer> nodes = wanted
                 ? commands.clusterNodes().toCompletableFuture().handle(MapAnswer::new)
                 : CompletableFuture.completedFuture(null);
         CompletableFuture<@Nullable PreferredHosts> preferred = wanted && placesOfHosts == null
                 ? commands.clusterSlots().toCompletableFuture().handle(this::hosts)
                 : CompletableFuture.completedFuture(null);
-        return CompletableFuture.allOf(replication, server, nodes, preferred)
-                .thenApply(done -> new Answer(replication.join(), server.join(), nodes.join(), preferred.join()));
+        return CompletableFuture.allOf(replication, persistence, server, nodes, preferred)
+                .thenApply(done -> new Answer(replication.join(), persistence.join(), server.join(), nodes.join(), preferred.join()));
     }
 
     record Answer(
             String replication,
-            @Nullable String server,
+ String persistence,
+ @Nullable String server,
             @Nullable MapAnswer nodes,
             @Nullable PreferredHosts hosts) {}
 
@@ -102,10 +109,21 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
                 if (answer.nodes() != null && answer.nodes().text() != null) {
                     accept(ClusterNodes.parse(answer.nodes().text()), answer.hosts());
                 }
-                accept(ReplicationInfo.parse(answer.replication()).translated(context::reached));
+                ReplicationInfo seen = ReplicationInfo.parse(answer.replication()).translated(context::reached);
+                accept(seen);
+                report(seen, answer.persistence());
             }
         } catch (IllegalArgumentException e) {
             failed(new Problem(TopologyException.Kind.WRONG_SERVER, String.valueOf(e.getMessage()), true));
+        }
+    }
+
+    private void report(ReplicationInfo seen, String persistence) {
+        Consumer<NodeReport> monitor = context.monitor();
+        if (monitor != null) {
+            long changes = new InfoText(persistence).number("rdb_changes_since_last_save", -1);
+            Duration took = Duration.ofNanos(context.clock().getAsLong() - polledAt());
+            monitor.accept(new NodeReport(address, seen, changes, took));
         }
     }
 
@@ -166,6 +184,11 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
         suspected = true;
         suspectedAt = now;
         pollNow();
+    }
+
+    /** Has the next poll include the slot map. */
+    void wantMap() {
+        mapNow = true;
     }
 
     /** Whether the node takes no connection, or the last one was lost. That is worse than a late answer. */

@@ -61,7 +61,8 @@ abstract class ServerProbe<C extends StatefulConnection<String, String>, A> impl
         if (poll != null) {
             return checkDelay(now);
         }
-        if (pollNow || now - polledAt >= interval) {
+        long next = context.nextPoll(polledAt, interval);
+        if (pollNow || now - next >= 0) {
             Object mine = new Object();
             poll = mine;
             polledAt = now;
@@ -70,7 +71,7 @@ abstract class ServerProbe<C extends StatefulConnection<String, String>, A> impl
                     .whenComplete((answer, failure) -> context.owner().execute(() -> ended(mine, answer, failure)));
             return now + context.socketTimeout();
         }
-        return polledAt + interval;
+        return next;
     }
 
     private long checkDelay(long now) {

@@ -16,6 +16,7 @@ import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -36,7 +37,11 @@ public final class TopologyWatcher implements AutoCloseable {
     /** Between two rounds of asking suspects: clients that are redirected suspect thousands of times per second. */
     private static final long SUSPECTS_PAUSE = Duration.ofMillis(2).toNanos();
 
+    /** How long a monitor collects answers before it takes a turn. A turn looks at every node, however few have answered. */
+    private static final long MONITOR_LINGERS_MILLIS = 10;
+
     private final Deployment deployment;
+    private final boolean monitored;
     private final LongSupplier clock;
     private final RedisClient client;
     /** With options of its own, since sentinels may have other certificates. */
@@ -60,7 +65,8 @@ public final class TopologyWatcher implements AutoCloseable {
     private volatile List<SentinelView> sentinels = List.of();
     private volatile boolean closed;
 
-    private TopologyWatcher(Deployment deployment, ClientResources resources, LongSupplier clock) {
+    private TopologyWatcher(Deployment deployment, ClientResources resources, LongSupplier clock, @Nullable Consumer<NodeReport> monitor) {
+        this.monitored = monitor != null;
         this.deployment = deployment;
         this.clock = clock;
         this.client = new AsyncClient(resources);
@@ -68,7 +74,7 @@ public final class TopologyWatcher implements AutoCloseable {
         this.sentinelClient = new AsyncClient(resources);
         sentinelClient.setOptions(deployment.sentinelOptions());
         this.shards =
-                Shards.of(new ProbeContext(deployment, client, sentinelClient, tasks::add, clock, histories, names));
+                Shards.of(new ProbeContext(deployment, client, sentinelClient, tasks::add, clock, histories, names, monitor));
         this.current = new Topology(0, shards.shards());
         this.unverified = current;
         this.thread = new Thread(this::run, "lockstep-topology-" + NUMBER.incrementAndGet());
@@ -94,7 +100,7 @@ public final class TopologyWatcher implements AutoCloseable {
      * @throws TopologyException if there is none, with what each server answered
      */
     public static TopologyWatcher open(Deployment deployment, ClientResources resources, LongSupplier clock) {
-        TopologyWatcher watcher = new TopologyWatcher(deployment, resources, clock);
+        TopologyWatcher watcher = new TopologyWatcher(deployment, resources, clock, null);
         boolean opened = false;
         try {
             watcher.thread.start();
@@ -113,7 +119,19 @@ public final class TopologyWatcher implements AutoCloseable {
      * #problem} says why.
      */
     public static TopologyWatcher openLater(Deployment deployment, ClientResources resources) {
-        TopologyWatcher watcher = new TopologyWatcher(deployment, resources, System::nanoTime);
+        TopologyWatcher watcher = new TopologyWatcher(deployment, resources, System::nanoTime, null);
+        watcher.thread.start();
+        return watcher;
+    }
+
+    /**
+     * As {@link #openLater}, for a program that only looks on, and for a long time. It costs far less in a large Redis Cluster, but
+     * learns of a moved slot seconds later, so it cannot route calls.
+     *
+     * @param reports takes each answer of a data node, on the watcher's thread; must not block
+     */
+    public static TopologyWatcher openToMonitor(Deployment deployment, ClientResources resources, Consumer<NodeReport> reports) {
+        TopologyWatcher watcher = new TopologyWatcher(deployment, resources, System::nanoTime, reports);
         watcher.thread.start();
         return watcher;
     }
@@ -273,8 +291,13 @@ public final class TopologyWatcher implements AutoCloseable {
                 long now = clock.getAsLong();
                 long due = shards.duty(now);
                 publish(now);
-                long wait = Math.max(0, Math.min(Math.min(due, ask(now)) - now, LONGEST_WAIT));
-                for (Runnable task = tasks.poll(wait, TimeUnit.NANOSECONDS); task != null; task = tasks.poll()) {
+                long longest = monitored ? deployment.heartbeat().toNanos() : LONGEST_WAIT;
+                long wait = Math.max(0, Math.min(Math.min(due, ask(now)) - now, longest));
+                Runnable task = tasks.poll(wait, TimeUnit.NANOSECONDS);
+                if (monitored && task != null) {
+                    Thread.sleep(MONITOR_LINGERS_MILLIS);
+                }
+                for (; task != null; task = tasks.poll()) {
                     task.run();
                 }
             } catch (InterruptedException e) {

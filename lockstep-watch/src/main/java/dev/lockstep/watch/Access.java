@@ -51,7 +51,7 @@ public final class Access {
     }
 
     /** Returns the token if a header can carry it, and it is too long to be guessed. */
-    static String checked(String token) {
+    private static String checked(String token) {
         if (!TOKEN.matcher(token).matches()) {
             throw new IllegalArgumentException("The token has " + token.length()
                     + " characters. Expected 16 to 512 of ASCII, without spaces. Make one with: openssl rand -hex 16");
@@ -66,6 +66,11 @@ public final class Access {
             throw new IllegalArgumentException(
                     "The host name " + host + " does not resolve. Expected an address of this machine to listen on", e);
         }
+    }
+
+    @Nullable
+    String token() {
+        return token;
     }
 
     InetSocketAddress address() {

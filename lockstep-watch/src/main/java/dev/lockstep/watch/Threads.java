@@ -1,8 +1,10 @@
 package dev.lockstep.watch;
 
+import java.util.concurrent.ExecutorService;
 import java.util.concurrent.ThreadFactory;
+import java.util.concurrent.TimeUnit;
 
-/** Makes threads that have a name, and that keep no JVM alive. */
+/** Makes threads that have a name and keep no JVM alive, and waits for their end. */
 final class Threads {
 
     private Threads() {}
@@ -13,5 +15,15 @@ final class Threads {
             thread.setDaemon(true);
             return thread;
         };
+    }
+
+    /** Waits for threads that were told to end, and returns whether they have. */
+    static boolean awaitEnd(ExecutorService threads, long seconds) {
+        try {
+            return threads.awaitTermination(seconds, TimeUnit.SECONDS);
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return false;
+        }
     }
 }

@@ -1,0 +1,153 @@
+package dev.lockstep.cli;
+
+import dev.lockstep.doctor.Severity;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.watch.Access;
+import dev.lockstep.watch.Watch;
+import dev.lockstep.watch.WatchSettings;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CountDownLatch;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code lockstep watch}: follows deployments and copies, and serves a page, metrics and alarms. */
+@Command(
+        name = "watch",
+        versionProvider = VersionProvider.class,
+        sortOptions = false,
+        abbreviateSynopsis = true,
+        description = {
+            "Follows deployments and running copies until you press Ctrl-C, and serves a page, /metrics for Prometheus,"
+                    + " /healthz and JSON.",
+            "It changes no server."
+        },
+        footer = {
+            "",
+            "For the forms of a URI see: ${ROOT-COMMAND-NAME} status --help",
+            "",
+            "Examples:",
+            "  ${ROOT-COMMAND-NAME} watch 'redis-sentinel://127.0.0.1:26379#mymaster'",
+            "  ${ROOT-COMMAND-NAME} watch shop=redis-cluster://10.0.0.1:7000 --alarm-command ./page-me"
+        })
+final class WatchCommand implements Callable<Integer> {
+
+    /** The name ends at the first '=' that a scheme follows. A URI without a name may have such a '=' only after its own scheme. */
+    private static final Pattern NAMED = Pattern.compile("(?s)(?![\\w+-]+://)(.*?)=([\\w+-]+://.*)");
+
+    @Parameters(paramLabel = "[NAME=]URI", description = "The deployments, best in quotes.")
+    private List<String> deployments = new ArrayList<>();
+
+    @Option(
+            names = "--copy",
+            paramLabel = "[NAME=]URL",
+            description = "The address of a running sync --listen, such as http://127.0.0.1:9641. May be repeated.",
+            order = 1)
+    private List<String> copies = new ArrayList<>();
+
+    @Option(
+            names = "--copy-lag",
+            paramLabel = "TIME",
+            description = "From which lag on a copy counts as behind. Default: 10s.",
+            converter = Durations.class,
+            order = 2)
+    private @Nullable Duration copyLag;
+
+    @Option(
+            names = "--history",
+            paramLabel = "FOLDER",
+            description = "Folder for the history of the last seven days. Default: lockstep-history.",
+            order = 3)
+    private Path history = Path.of("lockstep-history");
+
+    @Option(
+            names = "--alarm-command",
+            paramLabel = "LINE",
+            description = "A line for sh that runs when a finding appears, and when it is gone. It gets the facts as"
+                    + " JSON on stdin, and one line in LOCKSTEP_ALARM_SUMMARY.",
+            order = 10)
+    private @Nullable String alarmCommand;
+
+    @Option(
+            names = "--alarm-url",
+            paramLabel = "URL",
+            description = "An address that gets the same JSON by POST.",
+            order = 11)
+    private @Nullable String alarmUrl;
+
+    @Option(
+            names = "--alarm-on",
+            paramLabel = "LEVEL",
+            description = "The least severity that raises an alarm: note, warn or error. Default: warn.",
+            order = 12)
+    private Severity alarmOn = Severity.WARN;
+
+    @Option(
+            names = "--listen",
+            paramLabel = "ADDRESS",
+            description = "A port on 127.0.0.1, or HOST:PORT. Default: 9640.",
+            order = 40)
+    private String listen = "9640";
+
+    @Mixin
+    private final TokenOption token = new TokenOption();
+
+    @Mixin
+    private final CommonOptions common = new CommonOptions();
+
+    @Override
+    public Integer call() throws Exception {
+        Output output = common.output();
+        WatchSettings settings;
+        try {
+            settings = settings();
+        } catch (IllegalArgumentException e) {
+            throw common.misuse(e);
+        }
+        return StopSignal.stops(ExitCode.OK, () -> {
+            try (Watch watch = Watch.start(settings)) {
+                output.line("The page is at " + watch.uri());
+                new CountDownLatch(1).await();
+                return ExitCode.OK;
+            }
+        });
+    }
+
+    private WatchSettings settings() {
+        if (deployments.isEmpty() && copies.isEmpty()) {
+            throw new IllegalArgumentException("Nothing to watch. Name a deployment, such as redis://127.0.0.1:6379");
+        }
+        WatchSettings settings = new WatchSettings(Access.of(listen, token.read()), history).alarmOn(alarmOn);
+        for (String text : deployments) {
+            Named named = Named.of(text);
+            settings.deployment(named.name, Deployment.parse(named.uri, System.getenv()));
+        }
+        for (String text : copies) {
+            Named named = Named.of(text);
+            settings.copy(named.name, named.uri);
+        }
+        if (copyLag != null) {
+            settings.copyLag(copyLag);
+        }
+        if (alarmCommand != null) {
+            settings.alarmCommand(alarmCommand);
+        }
+        return alarmUrl == null ? settings : settings.alarmUrl(alarmUrl);
+    }
+
+    private record Named(@Nullable String name, String uri) {
+
+        static Named of(String text) {
+            Matcher parts = NAMED.matcher(text.strip());
+            return parts.matches() ? new Named(parts.group(1), parts.group(2)) : new Named(null, text);
+        }
+    }
+}

@@ -1,0 +1,39 @@
+package dev.lockstep.watch;
+
+import java.time.Instant;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Something that happened in a shard, and what it cost. docs/json.md explains the kinds.
+ *
+ * @param former the primary that {@code server} took over from
+ * @param outageMillis for a failover: from the last write at the former primary to the first at the new one
+ * @param keptUntil nothing that was written before this moment is lost
+ * @param lostBytes at least so much of the former primary's stream is lost; null if no loss was seen
+ */
+record Event(
+        Instant at,
+        String kind,
+        String shard,
+        String server,
+        @Nullable String former,
+        @Nullable Long outageMillis,
+        @Nullable Instant keptUntil,
+        @Nullable Long lostBytes) {
+
+    static final String FAILOVER = "failover";
+    static final String SWITCHOVER = "switchover";
+    static final String OUTAGE = "outage";
+    static final String NEW_HISTORY = "new-history";
+    static final String NO_ANSWER = "no-answer";
+    static final String ANSWERS = "answers";
+    static final String FULL_COPY = "full-copy";
+
+    static Event of(long at, String kind, String shard, String server) {
+        return new Event(Instant.ofEpochMilli(at), kind, shard, server, null, null, null, null);
+    }
+
+    Event lasting(long millis) {
+        return new Event(at, kind, shard, server, former, Math.max(0, millis), keptUntil, lostBytes);
+    }
+}

@@ -1,0 +1,140 @@
+package dev.lockstep.watch;
+
+import dev.lockstep.doctor.Finding;
+import dev.lockstep.doctor.Observation;
+import dev.lockstep.topology.SentinelView;
+import java.time.Clock;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/**
+ * Has the doctor examine one deployment: after each change, and else at an interval that grows with the number of servers. The doctor's
+ * questions cost far more than the poll of every second.
+ */
+final class Examiner {
+
+    private static final Logger LOG = LoggerFactory.getLogger(Examiner.class);
+
+    private static final long SHORTEST_INTERVAL = 5_000;
+    private static final long INTERVAL_PER_SERVER = 300;
+    private static final long REST_PER_SERVER = 10;
+
+    /** Settings change seldom, so they are read only at every twelfth interval. */
+    private static final int SET_UP_EVERY = 12;
+
+    private final Observation observation;
+    private final Executor threads;
+    private final Clock clock;
+    private final Runnable done;
+    private final AtomicBoolean running = new AtomicBoolean();
+
+    private volatile List<Issue> present;
+    private volatile List<Issue> setUp;
+    private volatile boolean examined;
+    private volatile long presentAt;
+    private volatile long setUpAt;
+    private List<Object> seen = List.of();
+
+    /** @param done runs after each examination */
+    Examiner(Observation observation, HistoryStore.Stored stored, Executor threads, Clock clock, Runnable done) {
+        this.observation = observation;
+        this.present = stored.present();
+        this.setUp = stored.setUp();
+        this.threads = threads;
+        this.clock = clock;
+        this.done = done;
+    }
+
+    /** @param servers how many this process follows, in all deployments */
+    void duty(int servers, long now) {
+        long interval = Math.max(SHORTEST_INTERVAL, servers * INTERVAL_PER_SERVER);
+        List<Object> structure = structure();
+        long own = observation.watcher().seen().shards().stream()
+                .flatMap(FollowedDeployment::nodes)
+                .count();
+        // Without a primary a topology has no versions, so its changes are unknown.
+        long wait = !structure.equals(seen)
+                ? own * REST_PER_SERVER
+                : observation.watcher().seen().version() == 0 ? SHORTEST_INTERVAL : interval;
+        if (Math.abs(now - presentAt) >= wait && running.compareAndSet(false, true)) {
+            seen = structure;
+            threads.execute(() -> examine(Math.abs(now - setUpAt) >= interval * SET_UP_EVERY));
+        }
+    }
+
+    private List<Object> structure() {
+        return List.of(
+                observation.watcher().seen().version(),
+                observation.watcher().sentinels().stream()
+                        .map(view -> view.reachable() + " " + view.primary() + " " + view.flags())
+                        .toList());
+    }
+
+    private void examine(boolean withSetUp) {
+        try {
+            present = Issue.following(present, observation.settledSnapshot().findings(), clock.millis());
+            examined = true;
+            done.run();
+            // The rules about the set-up would take a missing primary for a missing setting.
+            if (withSetUp && hasPrimaries()) {
+                setUp = Issue.following(setUp, withThoseOfSilent(observation.setUpFindings()), clock.millis());
+                setUpAt = clock.millis();
+            }
+        } catch (RuntimeException e) {
+            if (!Thread.currentThread().isInterrupted()) {
+                LOG.warn("An examination failed, and will be repeated: {}", e.toString(), e);
+            }
+        } finally {
+            presentAt = clock.millis();
+            running.set(false);
+        }
+    }
+
+    private boolean hasPrimaries() {
+        return observation.watcher().current().shards().stream()
+                .anyMatch(shard -> shard.primary() != null && shard.primary().reachable());
+    }
+
+    /** A server that is silent has not mended its settings, so its findings stay. */
+    private List<Finding> withThoseOfSilent(List<Finding> found) {
+        Set<String> silent = Stream.concat(
+                        observation.watcher().seen().shards().stream()
+                                .flatMap(FollowedDeployment::nodes)
+                                .filter(node -> !node.reachable())
+                                .map(node -> node.address()),
+                        observation.watcher().sentinels().stream()
+                                .filter(view -> !view.reachable())
+                                .map(SentinelView::address))
+                .map(Object::toString)
+                .collect(Collectors.toSet());
+        List<Finding> all = new ArrayList<>(found);
+        for (Issue old : setUp) {
+            boolean again = found.stream()
+                    .anyMatch(finding ->
+                            finding.code().equals(old.code()) && finding.where().equals(old.where()));
+            if (silent.contains(old.server()) && !again) {
+                all.add(old.finding());
+            }
+        }
+        return all;
+    }
+
+    boolean isExamined() {
+        return examined;
+    }
+
+    List<Issue> issues() {
+        return Issue.worstFirst(Stream.concat(present.stream(), setUp.stream()).toList());
+    }
+
+    HistoryStore.Stored stored(History.Saved history) {
+        return HistoryStore.Stored.of(history, present, setUp);
+    }
+}

@@ -1,0 +1,96 @@
+package dev.lockstep.watch;
+
+import dev.lockstep.watch.WatchState.CopyView;
+import java.io.IOException;
+import java.io.InputStream;
+import java.net.HttpURLConnection;
+import java.net.URI;
+import java.time.Clock;
+import java.time.Duration;
+import java.util.List;
+import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicBoolean;
+import org.jspecify.annotations.Nullable;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.DeserializationFeature;
+
+/** One running copy under watch: asks its {@link CopyServer}, one question at a time. */
+final class FollowedCopy {
+
+    private static final Duration TIMEOUT = Duration.ofSeconds(2);
+    private static final int LONGEST_ANSWER = 1 << 20;
+
+    private final String name;
+    private final URI url;
+    private final @Nullable String token;
+    private final CopyRules rules;
+    private final AtomicBoolean asking = new AtomicBoolean();
+    private volatile CopyView view;
+
+    FollowedCopy(String name, URI url, @Nullable String token, Duration mostLag, List<Issue> stored) {
+        this.name = name;
+        this.url = url;
+        this.token = token;
+        this.rules = new CopyRules(name, mostLag);
+        this.view = view(false, stored, null);
+    }
+
+    CopyView view() {
+        return view;
+    }
+
+    void duty(Executor threads, Clock clock) {
+        if (asking.compareAndSet(false, true)) {
+            threads.execute(() -> {
+                try {
+                    look(clock);
+                } finally {
+                    asking.set(false);
+                }
+            });
+        }
+    }
+
+    private void look(Clock clock) {
+        List<Issue> before = view.findings();
+        try {
+            CopyState state = ask();
+            view = view(true, rules.answered(state, before, clock.millis()), state);
+        } catch (IOException e) {
+            String why = e.getClass() == IOException.class ? e.getMessage() : e.toString();
+            view = view(false, rules.silent(url + ": " + why, before, clock.millis()), view.state());
+        }
+    }
+
+    private CopyView view(boolean reached, List<Issue> issues, @Nullable CopyState state) {
+        return new CopyView(name, url.toString(), Issue.health(Issue.worst(issues)), reached, issues, state);
+    }
+
+    private CopyState ask() throws IOException {
+        HttpURLConnection connection =
+                Http.open(URI.create(url.toString().replaceFirst("/+$", "") + CopyState.PATH), TIMEOUT);
+        if (token != null) {
+            connection.setRequestProperty("Authorization", "Bearer " + token);
+        }
+        int status = connection.getResponseCode();
+        if (status != HttpURLConnection.HTTP_OK) {
+            connection.disconnect();
+            throw new IOException(
+                    status == HttpURLConnection.HTTP_UNAUTHORIZED
+                            ? "it wants a token. Give watch the same --token-file as the copy"
+                            : "it answers with status " + status + ", expected the --listen address of a sync");
+        }
+        try (InputStream body = connection.getInputStream()) {
+            CopyState state = Json.MAPPER
+                    .readerFor(CopyState.class)
+                    .with(DeserializationFeature.FAIL_ON_MISSING_CREATOR_PROPERTIES)
+                    .readValue(body.readNBytes(LONGEST_ANSWER));
+            if (state == null) {
+                throw new IOException("its answer is empty");
+            }
+            return state;
+        } catch (JacksonException e) {
+            throw new IOException("its answer is not that of a sync", e);
+        }
+    }
+}

@@ -1,0 +1,198 @@
+package dev.lockstep.watch;
+
+import dev.lockstep.doctor.Observation;
+import dev.lockstep.doctor.Observatory;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.NodeReport;
+import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.Role;
+import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.SlotRange;
+import dev.lockstep.topology.Topology;
+import dev.lockstep.watch.WatchState.DeploymentState;
+import dev.lockstep.watch.WatchState.NodeState;
+import dev.lockstep.watch.WatchState.SentinelState;
+import dev.lockstep.watch.WatchState.ShardState;
+import java.time.Clock;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** One deployment under watch: turns its topologies into history and into its present state. Belongs to the thread of {@link Watch}. */
+final class FollowedDeployment {
+
+    private static final int RECENT_EVENTS = 20;
+
+    final String name;
+    final Observation observation;
+    final History history;
+
+    private final Deployment deployment;
+    private final String uri;
+    private final Clock clock;
+    private final Map<NodeAddress, NodeLog> logs = new ConcurrentHashMap<>();
+    private final Map<String, PrimaryChanges> changes = new HashMap<>();
+    private final Set<String> toldSilent = new HashSet<>();
+
+    private Topology topology = new Topology(0, List.of());
+    private List<ShardState> shards = List.of();
+
+    FollowedDeployment(String name, Deployment deployment, History history, Observatory observatory, Clock clock) {
+        this.name = name;
+        this.uri = deployment.toString();
+        this.deployment = deployment.toBuilder().heartbeat(Watch.INTERVAL).build();
+        this.history = history;
+        this.clock = clock;
+        this.observation = observatory.observe(this.deployment, this::reported);
+    }
+
+    /** Runs on the thread of the topology. */
+    private void reported(NodeReport report) {
+        long now = clock.millis();
+        ReplicationInfo info = report.info();
+        log(report.address())
+                .answered(info.role(), info.position(), report.changes(), now - report.took().toMillis(), now);
+    }
+
+    private NodeLog log(NodeAddress address) {
+        return logs.computeIfAbsent(address, first -> new NodeLog());
+    }
+
+    static Stream<Node> nodes(Shard shard) {
+        return Stream.concat(Stream.ofNullable(shard.primary()), shard.replicas().stream());
+    }
+
+    /** Takes a topology, unless a later one came first. */
+    void look(Topology seen, long now) {
+        if (seen.version() < topology.version()) {
+            return;
+        }
+        topology = seen;
+        // Half of the timeout, so that a slow answer before the silence does not make a frozen node look like a dead one.
+        long lateAfter = Watch.INTERVAL.toMillis() + deployment.socketTimeout().toMillis() / 2;
+        List<ShardState> states = new ArrayList<>();
+        Set<String> members = new HashSet<>();
+        Set<String> names = new HashSet<>();
+        for (Shard shard : seen.shards()) {
+            names.add(shard.name());
+            changes.computeIfAbsent(shard.name(), first -> new PrimaryChanges(history, this::log, lateAfter))
+                    .look(shard, now);
+            List<NodeState> nodes = nodes(shard)
+                    .filter(Node::isAsked)
+                    .map(node -> look(shard, node, now))
+                    .toList();
+            nodes(shard).forEach(node -> members.add(node.address().toString()));
+            states.add(new ShardState(
+                    shard.name(), shard.slots().stream().map(SlotRange::brief).toList(), nodes));
+        }
+        shards = List.copyOf(states);
+        shards.stream()
+                .flatMap(shard -> shard.nodes().stream())
+                .map(NodeState::lagMillis)
+                .filter(Objects::nonNull)
+                .max(Long::compare)
+                .ifPresent(worst -> history.lag(worst, now));
+        history.keep(members, now);
+        changes.keySet().retainAll(names);
+        toldSilent.retainAll(members);
+        logs.keySet().removeIf(address -> !members.contains(address.toString()));
+    }
+
+    private NodeState look(Shard shard, Node node, long now) {
+        String address = node.address().toString();
+        String state = stateOf(node);
+        History.Span before = history.state(shard.name(), address, state, now);
+        boolean same = before.state().equals(state);
+        if (state.equals(NodeState.NO_ANSWER)) {
+            if (same && now - before.from() >= PrimaryChanges.BLIP && toldSilent.add(address)) {
+                history.add(Event.of(before.from(), Event.NO_ANSWER, shard.name(), address));
+            }
+        } else if (toldSilent.remove(address) && !node.equals(shard.primary())) {
+            history.add(Event.of(now, Event.ANSWERS, shard.name(), address).lasting(now - before.from()));
+        }
+        if (!same && state.equals(NodeState.FULL_COPY)) {
+            history.add(Event.of(now, Event.FULL_COPY, shard.name(), address));
+        }
+        Instant since = Instant.ofEpochMilli(same ? before.from() : now);
+        Node primary = shard.primary();
+        if (primary == null || node.equals(primary) || !primary.reachable() || !node.reachable()) {
+            return new NodeState(address, state, since, null, null, node.problem());
+        }
+        NodeLog own = log(node.address());
+        NodeLog leading = log(primary.address());
+        if (!own.history().equals(leading.history())) {
+            return new NodeState(address, state, since, null, null, null);
+        }
+        long bytes = Math.max(0, leading.offset() - own.offset());
+        return new NodeState(address, state, since, bytes, leading.lagOf(own.offset(), own.lastAnswer()), null);
+    }
+
+    private static String stateOf(Node node) {
+        ReplicationInfo info = node.info();
+        if (info == null || !node.reachable()) {
+            return NodeState.NO_ANSWER;
+        }
+        if (info.role() == Role.PRIMARY) {
+            return NodeState.PRIMARY;
+        }
+        return info.linkUp() ? NodeState.REPLICA : info.syncInProgress() ? NodeState.FULL_COPY : NodeState.LINK_DOWN;
+    }
+
+    /** Asks each new primary again whose first write is awaited. Returns whether there is one. */
+    boolean awaitWrites(long now) {
+        boolean waits = false;
+        for (PrimaryChanges shard : changes.values()) {
+            NodeAddress primary = shard.awaitWrite(now);
+            if (primary != null) {
+                observation.watcher().suspect(primary, "its first write ends an outage");
+                waits = true;
+            }
+        }
+        return waits;
+    }
+
+    int servers() {
+        return shards.stream().mapToInt(shard -> shard.nodes().size()).sum();
+    }
+
+    DeploymentState state(List<Issue> issues, boolean examined) {
+        List<SentinelState> sentinels = observation.watcher().sentinels().stream()
+                .map(view -> new SentinelState(view.address().toString(), view.reachable(), view.problem()))
+                .toList();
+        boolean reached = sentinels.stream().anyMatch(SentinelState::reachable)
+                || topology.shards().stream().flatMap(FollowedDeployment::nodes).anyMatch(Node::reachable);
+        return new DeploymentState(
+                name,
+                uri,
+                deployment.mode().name().toLowerCase(Locale.ROOT),
+                Issue.health(Issue.worst(issues)),
+                version(),
+                reached,
+                examined,
+                issues,
+                shards,
+                sentinels,
+                history.events(RECENT_EVENTS, 0),
+                history.totals());
+    }
+
+    private @Nullable String version() {
+        return topology.shards().stream()
+                .flatMap(FollowedDeployment::nodes)
+                .map(Node::version)
+                .filter(Objects::nonNull)
+                .findFirst()
+                .orElse(null);
+    }
+}

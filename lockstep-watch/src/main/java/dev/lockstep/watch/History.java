@@ -1,0 +1,186 @@
+package dev.lockstep.watch;
+
+import dev.lockstep.watch.WatchState.NodeState;
+import dev.lockstep.watch.WatchState.Totals;
+import java.time.Instant;
+import java.util.ArrayDeque;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.Deque;
+import java.util.EnumMap;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/** The past of one deployment: the states of its nodes, its events, and its lag. Bounded by time and by count. Thread-safe. */
+final class History {
+
+    static final int MOST_SPANS = 10_000;
+    static final int MOST_EVENTS = 1_000;
+    private static final int SHOWN_EVENTS = 200;
+
+    /** For how long a node was in one state. Times are milliseconds since 1970, as everywhere in this class. */
+    record Span(String shard, String address, String state, long from, long to) {
+
+        Span until(long end) {
+            return new Span(shard, address, state, from, end);
+        }
+    }
+
+    /** The worst lag in one step of a range. */
+    record Lag(long at, long millis) {}
+
+    /** What outlasts a restart. */
+    record Saved(List<Span> spans, List<Event> events, Map<Range, List<Lag>> lag) {
+        static final Saved EMPTY = new Saved(List.of(), List.of(), Map.of());
+    }
+
+    /** The JSON of one range. */
+    record Picture(
+            int schemaVersion,
+            Instant from,
+            Instant to,
+            List<Lane> nodes,
+            List<Point> lag,
+            long stepMillis,
+            List<Event> events) {
+
+        record Lane(String shard, String address, List<Part> spans) {}
+
+        record Part(Instant from, Instant to, String state) {}
+
+        record Point(Instant at, long millis) {}
+    }
+
+    private final Deque<Span> ended;
+    private final Map<String, Span> open = new HashMap<>();
+    private final List<Event> events;
+    private final Map<Range, Deque<Lag>> lag = new EnumMap<>(Range.class);
+    private Totals totals = Totals.NONE;
+    private long eventChanges;
+
+    History(Saved saved) {
+        ended = new ArrayDeque<>(saved.spans);
+        events = new ArrayList<>(saved.events);
+        for (Range range : Range.values()) {
+            lag.put(range, new ArrayDeque<>(saved.lag.getOrDefault(range, List.of())));
+        }
+    }
+
+    /** Notes a node's present state, and returns the span that it was in until now. For a new node that is the one which begins. */
+    synchronized Span state(String shard, String address, String state, long now) {
+        Span before = open.get(address);
+        if (before != null && before.state.equals(state) && before.shard.equals(shard)) {
+            return before;
+        }
+        Span begun = new Span(shard, address, state, now, now);
+        open.put(address, begun);
+        if (before != null) {
+            ended.add(before.until(now));
+        }
+        return before == null ? begun : before;
+    }
+
+    /** Ends the spans of the nodes that are members no more, and forgets what is too old. */
+    synchronized void keep(Set<String> members, long now) {
+        open.values().removeIf(span -> !members.contains(span.address) && ended.add(span.until(now)));
+        long oldest = now - Range.WEEK.millis;
+        while (!ended.isEmpty() && (ended.size() > MOST_SPANS || ended.getFirst().to < oldest)) {
+            ended.removeFirst();
+        }
+        while (!events.isEmpty()
+                && (events.size() > MOST_EVENTS || events.get(0).at().toEpochMilli() < oldest)) {
+            events.remove(0);
+        }
+    }
+
+    synchronized void lag(long millis, long now) {
+        lag.forEach((range, steps) -> {
+            long at = now - now % range.step();
+            long worst = !steps.isEmpty() && steps.getLast().at == at ? steps.removeLast().millis : 0;
+            steps.add(new Lag(at, Math.max(worst, millis)));
+            if (steps.size() > Range.STEPS) {
+                steps.removeFirst();
+            }
+        });
+    }
+
+    synchronized void add(Event event) {
+        events.add(event);
+        events.sort(Comparator.comparing(Event::at));
+        totals = totals.and(event);
+        eventChanges++;
+    }
+
+    synchronized void replace(Event before, Event after) {
+        events.replaceAll(event -> event.equals(before) ? after : event);
+        eventChanges++;
+    }
+
+    synchronized void outage(long millis) {
+        totals = totals.withOutage(millis);
+    }
+
+    synchronized Totals totals() {
+        return totals;
+    }
+
+    /** Grows with each new or corrected event. */
+    synchronized long eventChanges() {
+        return eventChanges;
+    }
+
+    /** Newest first. */
+    synchronized List<Event> events(int most, long since) {
+        List<Event> newest = new ArrayList<>();
+        for (int i = events.size() - 1; i >= 0 && newest.size() < most; i--) {
+            if (events.get(i).at().toEpochMilli() >= since) {
+                newest.add(events.get(i));
+            }
+        }
+        return newest;
+    }
+
+    synchronized Saved saved(long now) {
+        Map<Range, List<Lag>> steps = new EnumMap<>(Range.class);
+        lag.forEach((range, each) -> steps.put(range, List.copyOf(each)));
+        return new Saved(spans(now), List.copyOf(events), steps);
+    }
+
+    private List<Span> spans(long now) {
+        List<Span> spans = new ArrayList<>(ended);
+        open.values().forEach(span -> spans.add(span.until(now)));
+        return spans;
+    }
+
+    synchronized Picture picture(Range range, long now) {
+        long from = now - range.millis;
+        Map<String, Picture.Lane> lanes = new LinkedHashMap<>();
+        for (Span span : spans(now)) {
+            boolean isBlip = !span.state.equals(NodeState.FULL_COPY) && span.to < now && span.to - span.from < 100;
+            if (span.to >= from && !isBlip) {
+                Picture.Lane known = lanes.get(span.address);
+                List<Picture.Part> parts = known == null ? new ArrayList<>() : known.spans;
+                parts.add(new Picture.Part(
+                        Instant.ofEpochMilli(Math.max(from, span.from)), Instant.ofEpochMilli(span.to), span.state));
+                // The latest name counts: a cluster's shard is named after the node that led it when this process started.
+                lanes.put(span.address, new Picture.Lane(span.shard, span.address, parts));
+            }
+        }
+        return new Picture(
+                1,
+                Instant.ofEpochMilli(from),
+                Instant.ofEpochMilli(now),
+                lanes.values().stream()
+                        .sorted(Comparator.comparing(Picture.Lane::shard).thenComparing(Picture.Lane::address))
+                        .toList(),
+                lag.getOrDefault(range, new ArrayDeque<>()).stream()
+                        .filter(step -> step.at >= from)
+                        .map(step -> new Picture.Point(Instant.ofEpochMilli(step.at), step.millis))
+                        .toList(),
+                range.step(),
+                events(SHOWN_EVENTS, from));
+    }
+}

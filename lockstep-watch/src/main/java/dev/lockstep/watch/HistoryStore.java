@@ -1,0 +1,141 @@
+package dev.lockstep.watch;
+
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
+import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
+import static java.nio.file.StandardOpenOption.CREATE;
+import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
+import static java.nio.file.StandardOpenOption.WRITE;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.channels.OverlappingFileLockException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.UUID;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.DeserializationFeature;
+
+/** The folder with one file for each deployment and copy. A file is replaced whole, so a crash leaves the one before. */
+final class HistoryStore implements AutoCloseable {
+
+    private static final Logger LOG = LoggerFactory.getLogger(HistoryStore.class);
+    private static final int FORMAT = 1;
+    private static final int READABLE_LETTERS = 40;
+
+    /**
+     * The content of a file. It has the findings, so that a restart calls no alarm a second time.
+     *
+     * @param present what is wrong now
+     * @param setUp what is wrong with how a deployment is set up
+     */
+    record Stored(int format, History.Saved history, List<Issue> present, List<Issue> setUp) {
+
+        static final Stored EMPTY = of(History.Saved.EMPTY, List.of(), List.of());
+
+        static Stored of(History.Saved history, List<Issue> present, List<Issue> setUp) {
+            return new Stored(FORMAT, history, present, setUp);
+        }
+    }
+
+    private record Header(int format) {}
+
+    private final Path folder;
+    private final FileChannel lock;
+    private boolean failing;
+
+    /** Makes the folder if it is missing, and locks it. */
+    HistoryStore(Path folder) {
+        this.folder = folder;
+        try {
+            lock = FileChannel.open(Files.createDirectories(folder).resolve("lock"), CREATE, WRITE);
+            if (!isLocked()) {
+                lock.close();
+                throw new IOException("another watch uses it");
+            }
+        } catch (IOException e) {
+            String why = e.getClass() == IOException.class ? e.getMessage() : e.toString();
+            throw new UncheckedIOException(
+                    "Cannot keep the history in " + folder + " (" + why + "). Name another folder with --history", e);
+        }
+    }
+
+    private boolean isLocked() throws IOException {
+        try {
+            return lock.tryLock() != null;
+        } catch (OverlappingFileLockException inThisProcess) {
+            return false;
+        }
+    }
+
+    /** A name may hold any character, and two names may differ only in case, so the file's name also has a hash. */
+    private Path file(String name) {
+        String readable = name.replaceAll("[^A-Za-z0-9]+", "-");
+        return folder.resolve(readable.substring(0, Math.min(readable.length(), READABLE_LETTERS)) + "-"
+                + UUID.nameUUIDFromBytes(name.getBytes(UTF_8)).toString().substring(0, 8) + ".json");
+    }
+
+    /** What was saved under the name. A damaged file is set aside, since a monitor that does not start helps nobody. */
+    Stored load(String name) {
+        Path file = file(name);
+        try {
+            byte[] bytes = Files.readAllBytes(file);
+            try {
+                Header header = Json.MAPPER.readValue(bytes, Header.class);
+                if (header != null && header.format > FORMAT) {
+                    throw new IOException("it has format " + header.format + " of a newer release, expected " + FORMAT);
+                }
+                Stored stored = Json.MAPPER
+                        .readerFor(Stored.class)
+                        .with(DeserializationFeature.FAIL_ON_MISSING_CREATOR_PROPERTIES)
+                        .readValue(bytes);
+                return stored == null ? Stored.EMPTY : stored;
+            } catch (JacksonException damaged) {
+                Path aside = Files.move(file, Path.of(file + ".damaged"), REPLACE_EXISTING);
+                LOG.warn("The history of {} is damaged, and begins anew. The file is now {}", name, aside);
+                return Stored.EMPTY;
+            }
+        } catch (NoSuchFileException none) {
+            return Stored.EMPTY;
+        } catch (IOException e) {
+            throw new UncheckedIOException(
+                    "Cannot read " + file + " (" + e.getMessage() + "). Name another folder with --history", e);
+        }
+    }
+
+    /** Logs a failure once: a full disk must not stop the page or the alarms. */
+    synchronized void save(String name, Stored stored) {
+        Path part = folder.resolve("part");
+        try {
+            try (FileChannel out = FileChannel.open(part, CREATE, WRITE, TRUNCATE_EXISTING)) {
+                ByteBuffer bytes = ByteBuffer.wrap(Json.MAPPER.writeValueAsBytes(stored));
+                while (bytes.hasRemaining()) {
+                    out.write(bytes);
+                }
+                out.force(false);
+            }
+            Files.move(part, file(name), ATOMIC_MOVE);
+            failing = false;
+        } catch (IOException e) {
+            if (!failing) {
+                LOG.warn("Cannot write the history to {} ({}). It is kept in memory meanwhile", folder, e.toString());
+            }
+            failing = true;
+        }
+    }
+
+    @Override
+    public void close() {
+        try {
+            lock.close();
+        } catch (IOException e) {
+            LOG.debug("The lock of {} ends with this process", folder, e);
+        }
+    }
+}

@@ -1,0 +1,86 @@
+package dev.lockstep.watch;
+
+import dev.lockstep.doctor.Finding;
+import dev.lockstep.doctor.Severity;
+import java.time.Instant;
+import java.util.Arrays;
+import java.util.Comparator;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import org.jspecify.annotations.Nullable;
+
+/** A {@link Finding}, and since when it holds. */
+record Issue(
+        String code,
+        String severity,
+        String where,
+        @Nullable String shard,
+        @Nullable String server,
+        String seen,
+        String matters,
+        String cure,
+        Instant since) {
+
+    private static final List<String> HEALTH = List.of("ok", "warn", "error");
+
+    /** The findings as issues, one for each identity. An issue that held before keeps its beginning. */
+    static List<Issue> following(List<Issue> before, List<Finding> findings, long now) {
+        Map<List<String>, Instant> since = new LinkedHashMap<>();
+        before.forEach(issue -> since.put(issue.identity(), issue.since));
+        Map<List<String>, Issue> issues = new LinkedHashMap<>();
+        for (Finding finding : findings) {
+            Issue fresh = of(finding, Instant.ofEpochMilli(now));
+            issues.merge(fresh.identity(), of(finding, since.getOrDefault(fresh.identity(), fresh.since)), Issue::and);
+        }
+        return worstFirst(List.copyOf(issues.values()));
+    }
+
+    private static Issue of(Finding finding, Instant since) {
+        return new Issue(
+                finding.code(),
+                finding.severity().name().toLowerCase(Locale.ROOT),
+                finding.where(),
+                finding.shard(),
+                finding.server(),
+                finding.seen(),
+                finding.matters(),
+                finding.cure(),
+                since);
+    }
+
+    /** One rule may find several things at one server, such as two settings that differ. */
+    private Issue and(Issue other) {
+        String cures = cure.contains(other.cure) ? cure : cure + "\n" + other.cure;
+        return new Issue(code, severity, where, shard, server, seen + "\n" + other.seen, matters, cures, since);
+    }
+
+    static List<Issue> worstFirst(List<Issue> issues) {
+        return issues.stream()
+                .sorted(Comparator.comparing(Issue::level).reversed())
+                .toList();
+    }
+
+    /** 0 if there are only notes, 1 for a warning, 2 for an error. */
+    static int worst(List<Issue> issues) {
+        return issues.stream().mapToInt(issue -> issue.level().ordinal()).max().orElse(0);
+    }
+
+    static String health(int worst) {
+        return HEALTH.get(worst);
+    }
+
+    /** What makes two issues the same one, although the figures in their texts change. */
+    List<String> identity() {
+        return Arrays.asList(code, severity, where);
+    }
+
+    Finding finding() {
+        return new Finding(code, level(), where, shard, server, seen, matters, cure);
+    }
+
+    Severity level() {
+        return Severity.valueOf(severity.toUpperCase(Locale.ROOT));
+    }
+}

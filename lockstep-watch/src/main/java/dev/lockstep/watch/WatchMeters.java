@@ -1,0 +1,92 @@
+package dev.lockstep.watch;
+
+import dev.lockstep.watch.WatchState.CopyView;
+import dev.lockstep.watch.WatchState.DeploymentState;
+import dev.lockstep.watch.WatchState.NodeState;
+import dev.lockstep.watch.WatchState.ShardState;
+import io.micrometer.core.instrument.Counter;
+import io.micrometer.core.instrument.Gauge;
+import io.micrometer.core.instrument.MeterRegistry;
+import io.micrometer.core.instrument.Tags;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** One state as meters. What the client or {@code sync} measures too has their name here. docs/watch.md lists them. */
+final class WatchMeters {
+
+    private final MeterRegistry registry;
+
+    private WatchMeters(MeterRegistry registry) {
+        this.registry = registry;
+    }
+
+    static void bind(WatchState state, long failedAlarms, MeterRegistry registry) {
+        WatchMeters meters = new WatchMeters(registry);
+        state.deployments().forEach(meters::add);
+        state.copies().forEach(meters::add);
+        meters.counter("alarms.failed", Tags.empty(), failedAlarms);
+    }
+
+    private void add(DeploymentState deployment) {
+        Tags tags = Tags.of("name", deployment.name());
+        add(tags, deployment.findings());
+        counter("failovers", tags, deployment.totals().failovers());
+        counter("full.copies", tags, deployment.totals().fullCopies());
+        seconds("last.outage.seconds", tags, deployment.totals().lastOutageMillis());
+        for (ShardState shard : deployment.shards()) {
+            Tags ofShard = tags.and("shard", shard.name());
+            flag(
+                    "primary.up",
+                    ofShard,
+                    shard.nodes().stream().anyMatch(node -> node.state().equals(NodeState.PRIMARY)));
+            for (NodeState node : shard.nodes()) {
+                Tags ofNode = ofShard.and("server", node.address());
+                flag("server.up", ofNode, !node.state().equals(NodeState.NO_ANSWER));
+                flag("server.primary", ofNode, node.state().equals(NodeState.PRIMARY));
+                gauge("replica.lag.bytes", ofNode, node.lagBytes());
+                seconds("replica.lag.seconds", ofNode, node.lagMillis());
+            }
+        }
+        deployment
+                .sentinels()
+                .forEach(sentinel -> flag("sentinel.up", tags.and("server", sentinel.address()), sentinel.reachable()));
+    }
+
+    private void add(CopyView copy) {
+        Tags tags = Tags.of("name", copy.name());
+        add(tags, copy.findings());
+        flag("sync.up", tags, copy.reached());
+        CopyState state = copy.state();
+        if (state != null && copy.reached()) {
+            gauge("sync.lag.bytes", tags, state.lagBytes());
+            seconds("sync.lag.seconds", tags, state.lagMillis());
+            gauge("verify.different", tags, state.comparison() == null ? null : (Long) state.comparison().different());
+        }
+    }
+
+    private void add(Tags tags, List<Issue> issues) {
+        gauge("health", tags, Issue.worst(issues));
+        for (Issue issue : issues) {
+            flag("finding", tags.and("code", issue.code(), "severity", issue.severity(), "where", issue.where()), true);
+        }
+    }
+
+    private void counter(String name, Tags tags, long count) {
+        Counter.builder("lockstep." + name).tags(tags).register(registry).increment((double) count);
+    }
+
+    private void flag(String name, Tags tags, boolean value) {
+        gauge(name, tags, value ? 1 : 0);
+    }
+
+    private void seconds(String name, Tags tags, @Nullable Long millis) {
+        gauge(name, tags, millis == null ? null : (Double) (millis / 1e3));
+    }
+
+    /** An unknown value has no meter. */
+    private void gauge(String name, Tags tags, @Nullable Number value) {
+        if (value != null) {
+            Gauge.builder("lockstep." + name, () -> value).tags(tags).register(registry);
+        }
+    }
+}

@@ -1,0 +1,89 @@
+package dev.lockstep.watch;
+
+import java.time.Instant;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** All that is known at one moment, worst first. The page, the JSON and the meters are made of it; docs/json.md explains the fields. */
+record WatchState(
+        int schemaVersion,
+        String version,
+        Instant at,
+        String health,
+        List<DeploymentState> deployments,
+        List<CopyView> copies) {
+
+    /** One deployment. */
+    record DeploymentState(
+            String name,
+            String uri,
+            String kind,
+            String health,
+            @Nullable String serverVersion,
+            boolean reached,
+            boolean examined,
+            List<Issue> findings,
+            List<ShardState> shards,
+            List<SentinelState> sentinels,
+            List<Event> events,
+            Totals totals) {}
+
+    /** One shard, with its primary first. */
+    record ShardState(String name, List<String> slots, List<NodeState> nodes) {}
+
+    /** One data node. */
+    record NodeState(
+            String address,
+            String state,
+            Instant since,
+            @Nullable Long lagBytes,
+            @Nullable Long lagMillis,
+            @Nullable String problem) {
+
+        static final String PRIMARY = "primary";
+        static final String REPLICA = "replica";
+        static final String FULL_COPY = "full-copy";
+        static final String LINK_DOWN = "link-down";
+        static final String NO_ANSWER = "no-answer";
+    }
+
+    /** One sentinel. */
+    record SentinelState(
+            String address, boolean reachable, @Nullable String problem) {}
+
+    /**
+     * What happened in a deployment since this process started.
+     *
+     * @param failovers changes of a primary, planned ones too, as the client counts them
+     * @param lastOutageMillis null if there was no outage
+     */
+    record Totals(long failovers, long fullCopies, @Nullable Long lastOutageMillis) {
+
+        static final Totals NONE = new Totals(0, 0, null);
+
+        Totals and(Event event) {
+            boolean changed = event.former() != null;
+            return new Totals(
+                    failovers + (changed ? 1 : 0),
+                    fullCopies + (event.kind().equals(Event.FULL_COPY) ? 1 : 0),
+                    lastOutageMillis);
+        }
+
+        Totals withOutage(long millis) {
+            return new Totals(failovers, fullCopies, Math.max(0, millis));
+        }
+    }
+
+    /**
+     * One running copy.
+     *
+     * @param state its last answer; null if it never gave one
+     */
+    record CopyView(
+            String name,
+            String url,
+            String health,
+            boolean reached,
+            List<Issue> findings,
+            @Nullable CopyState state) {}
+}
