@@ -106,6 +106,7 @@ final class WatchCommand implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         Output output = common.output();
+        Logging.asService();
         WatchSettings settings;
         try {
             settings = settings();
