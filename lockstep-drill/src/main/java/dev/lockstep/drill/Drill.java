@@ -30,6 +30,9 @@ public final class Drill {
     }
 
     Drill(DrillSettings settings, List<Subject.Connector> clients) {
+        if (settings.faults().contains(FaultKind.GUARDED_EMPTY_PRIMARY)) {
+            new Guard(settings.serverBin()).cli(); // fails before any server starts
+        }
         this.settings = settings;
         this.clients = List.copyOf(clients);
     }

@@ -14,12 +14,15 @@ import org.jspecify.annotations.Nullable;
 
 /** The Redis servers of a drill, with its clock. It starts and observes them, injects the faults, and waits for recovery. */
 final class DrilledServers implements AutoCloseable {
+    static final String PASSWORD = "drill";
+
     private static final long TICK_NANOS = 20_000_000;
     private static final long SECOND = 1_000_000_000;
     private static final long PATIENCE_NANOS = 60_000_000_000L;
 
     private final DrillSettings.Topology topology;
     private final LocalDeployment deployment;
+    private final Guard guard;
     private final LongSupplier nanoTime;
     private final DrillListener listener;
     private final ObservedShards observed;
@@ -32,10 +35,12 @@ final class DrilledServers implements AutoCloseable {
     private DrilledServers(
             DrillSettings.Topology topology,
             LocalDeployment deployment,
+            Guard guard,
             LongSupplier nanoTime,
             DrillListener listener) {
         this.topology = topology;
         this.deployment = deployment;
+        this.guard = guard;
         this.nanoTime = nanoTime;
         this.origin = nanoTime.getAsLong();
         this.listener = listener;
@@ -48,13 +53,13 @@ final class DrilledServers implements AutoCloseable {
     /** @param serverBin null for the bundled server */
     static DrilledServers start(
             DrillSettings.Topology topology, @Nullable Path serverBin, LongSupplier nanoTime, DrillListener listener) {
-        LocalRedis plan = plan(topology).password("drill").links(true);
+        LocalRedis plan = plan(topology).password(PASSWORD).links(true);
         if (serverBin != null) {
             plan.serverBin(serverBin);
         }
         LocalDeployment deployment = plan.start();
         try {
-            return new DrilledServers(topology, deployment, nanoTime, listener);
+            return new DrilledServers(topology, deployment, new Guard(serverBin), nanoTime, listener);
         } catch (RuntimeException e) {
             deployment.close();
             throw e;
@@ -118,7 +123,7 @@ final class DrilledServers implements AutoCloseable {
      * @param calls how many calls have been answered until now
      */
     FaultLoop faults(Schedule schedule, Set<Integer> keySlots, LongSupplier calls) {
-        FaultContext context = new FaultContext(deployment, observed, placement, keySlots, this::now);
+        FaultContext context = new FaultContext(deployment, observed, placement, keySlots, guard, this::now);
         return new FaultLoop(context, poller, schedule, calls, this::reportFault);
     }
 

@@ -17,6 +17,7 @@ record FaultContext(
         ObservedShards observed,
         Placement placement,
         Set<Integer> keySlots,
+        Guard guard,
         LongSupplier clock) {
 
     /** The present or last primary of a shard. */

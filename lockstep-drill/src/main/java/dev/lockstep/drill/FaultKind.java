@@ -33,7 +33,9 @@ public enum FaultKind {
     MOVE_SLOTS("moved to another shard while in use", Target.SLOTS, false),
     SWALLOW_APP_PRIMARY("connections of the application swallow everything, and stay open", Target.PRIMARY, false),
     LOSE_WRITES(
-            "killed 300 ms after its replicas had stopped following, back after the failover", Target.PRIMARY, true);
+            "killed 300 ms after its replicas had stopped following, back after the failover", Target.PRIMARY, true),
+    GUARDED_EMPTY_PRIMARY("killed and started again without its data, through the guard", Target.PRIMARY, true),
+    UNGUARDED_EMPTY_PRIMARY("killed and started again without its data, and without the guard", Target.PRIMARY, true);
 
     enum Target {
         PRIMARY,
@@ -69,7 +71,7 @@ public enum FaultKind {
             case KILL_PRIMARY -> "primary killed";
             case FREEZE_PRIMARY, PAUSE_PRIMARY -> "primary frozen";
             case RESTART_PRIMARY -> "primary restarted";
-            case EMPTY_PRIMARY -> "primary loses its data";
+            case EMPTY_PRIMARY, GUARDED_EMPTY_PRIMARY, UNGUARDED_EMPTY_PRIMARY -> "primary loses its data";
             case KILL_REPLICA -> "replica killed";
             case PAUSE_REPLICA -> "replica frozen";
             case EMPTY_REPLICA -> "replica loses its data";
@@ -111,6 +113,7 @@ public enum FaultKind {
     boolean sparesReplicas() {
         return switch (this) {
             case KILL_PRIMARY,
+                    GUARDED_EMPTY_PRIMARY,
                     FREEZE_PRIMARY,
                     PAUSE_PRIMARY,
                     RESTART_PRIMARY,
@@ -125,6 +128,7 @@ public enum FaultKind {
                     SLOW_APP_PRIMARY,
                     SLOW_PRIMARY_REPLICA -> true;
             case EMPTY_PRIMARY,
+                    UNGUARDED_EMPTY_PRIMARY,
                     KILL_REPLICA,
                     PAUSE_REPLICA,
                     EMPTY_REPLICA,
@@ -143,8 +147,19 @@ public enum FaultKind {
         return this == ISOLATE_PRIMARY || this == ISOLATE_PRIMARY_AND_REPLICA;
     }
 
-    /** Every kind of fault that applies to this kind of deployment. */
+    /** Whether it shows what the guard does. Neither fault excuses a lost write, as {@link #EMPTY_PRIMARY} does. */
+    boolean isAboutGuard() {
+        return this == GUARDED_EMPTY_PRIMARY || this == UNGUARDED_EMPTY_PRIMARY;
+    }
+
+    /** Every kind of fault that applies to this kind of deployment, except the two about the guard, which must be named. */
     public static Set<FaultKind> all(DrillSettings.Topology topology) {
+        Set<FaultKind> kinds = known(topology);
+        kinds.removeIf(FaultKind::isAboutGuard);
+        return kinds;
+    }
+
+    private static Set<FaultKind> known(DrillSettings.Topology topology) {
         return Arrays.stream(values())
                 .filter(kind -> kind.fits(topology))
                 .collect(Collectors.toCollection(() -> EnumSet.noneOf(FaultKind.class)));
@@ -164,9 +179,9 @@ public enum FaultKind {
      * @throws IllegalArgumentException if a name is unknown for this kind of deployment; the message lists the known ones
      */
     public static Set<FaultKind> parse(String list, DrillSettings.Topology topology) {
-        Set<FaultKind> all = all(topology);
+        Set<FaultKind> all = known(topology);
         if (list.strip().equals("all")) {
-            return all;
+            return all(topology);
         }
         Set<FaultKind> kinds = EnumSet.noneOf(FaultKind.class);
         for (String id : list.split(",", -1)) {

@@ -102,7 +102,8 @@ final class FaultRun {
                     target.restart();
                     return target.name();
                 });
-            case EMPTY_PRIMARY, EMPTY_REPLICA ->
+            case GUARDED_EMPTY_PRIMARY -> slowly(() -> context.guard().restartEmpty(deployment, target));
+            case EMPTY_PRIMARY, UNGUARDED_EMPTY_PRIMARY, EMPTY_REPLICA ->
                 slowly(() -> {
                     target.restartEmpty();
                     return target.name();
@@ -218,6 +219,8 @@ final class FaultRun {
                         .forEach(node -> deployment.link(node, target).heal());
             case RESTART_PRIMARY,
                     EMPTY_PRIMARY,
+                    GUARDED_EMPTY_PRIMARY,
+                    UNGUARDED_EMPTY_PRIMARY,
                     EMPTY_REPLICA,
                     ADD_REPLICA,
                     REMOVE_REPLICA,

@@ -240,13 +240,15 @@ record Schedule(List<Step> steps, Duration length) {
         return !isCompanion(kind)
                 && kind != FaultKind.ADD_REPLICA
                 && kind != FaultKind.REMOVE_REPLICA
-                && kind != FaultKind.EMPTY_PRIMARY;
+                && kind != FaultKind.EMPTY_PRIMARY
+                && !kind.isAboutGuard();
     }
 
     private static Fault fault(FaultKind kind, SplittableRandom random) {
         long lasting = switch (kind) {
             case ADD_REPLICA, RESTART_PRIMARY, EMPTY_PRIMARY, EMPTY_REPLICA, PROMOTE_REPLICA, SWITCHOVER, MOVE_SLOTS ->
                 0;
+            case GUARDED_EMPTY_PRIMARY, UNGUARDED_EMPTY_PRIMARY -> 0;
             case PAUSE_PRIMARY -> 100L + random.nextInt(500);
             case KILL_PRIMARY, KILL_PRIMARY_AND_REPLICA, LOSE_WRITES -> 2_000L + random.nextInt(3_000);
             case FREEZE_PRIMARY, ISOLATE_PRIMARY, ISOLATE_PRIMARY_AND_REPLICA -> 3_500L + random.nextInt(3_000);

@@ -94,7 +94,13 @@ public final class LocalServer {
     }
 
     private void launch(Deadline deadline) {
-        ServerProcess started = ServerProcess.start(guardian, spec.commandLine(binary), spec.folder(), spec.log());
+        launch(deadline, List.of());
+    }
+
+    private void launch(Deadline deadline, List<String> arguments) {
+        List<String> line = Stream.concat(spec.commandLine(binary).stream(), arguments.stream())
+                .toList();
+        ServerProcess started = ServerProcess.start(guardian, line, spec.folder(), spec.log());
         process = started;
         var unused = started.onExit().thenRun(() -> ended(started));
         AtomicReference<String> answer = new AtomicReference<>("");
@@ -195,6 +201,11 @@ public final class LocalServer {
      * volume with the data is lost; a Sentinel forgets all it learnt.
      */
     public synchronized void restartEmpty() {
+        restartEmpty(List.of());
+    }
+
+    /** As {@link #restartEmpty()}, with more arguments for this one start, such as {@code --replicaof}. */
+    public synchronized void restartEmpty(List<String> arguments) {
         kill();
         try {
             if (spec.sentinel()) {
@@ -205,7 +216,7 @@ public final class LocalServer {
         } catch (IOException e) {
             throw new LocalRedisException("Cannot empty " + spec.folder(), e);
         }
-        launch(Deadline.in(LocalRedis.START_BOUND));
+        launch(Deadline.in(LocalRedis.START_BOUND), arguments);
     }
 
     /**
