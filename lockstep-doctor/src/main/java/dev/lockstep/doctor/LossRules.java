@@ -152,7 +152,7 @@ final class LossRules {
                     String matters = "If it is restarted before a replica has taken over, it comes back empty, and its"
                             + " replicas empty themselves after it";
                     String cure = "Start each server through guard.sh (docs/guard.md), or turn persistence on.\n"
-                            + "This needs room on the disks, and a fork of each server:\n"
+                            + "Persistence needs room on the disks, and a fork of each server:\n"
                             + facts.targets(primary).set(TargetSettings.APPENDS);
                     if (restarted) {
                         notes.error(primary.where(), seen, matters, cure);

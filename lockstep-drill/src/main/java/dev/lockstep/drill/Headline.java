@@ -5,6 +5,8 @@ import java.util.List;
 
 /** The result of a drill in two sentences. */
 final class Headline {
+    static final String WIPED = "The replicas copied a primary that came back empty. No client can prevent that;"
+            + " the guard can (docs/guard.md).";
 
     private Headline() {}
 
@@ -24,11 +26,26 @@ final class Headline {
     /** The first words of {@link #of}, which give the verdict. */
     static String inShort(DrillResult result) {
         ClientResult client = result.clients().get(0);
+        if (serversLostWrites(result)) {
+            return "Without the guard, the servers lost "
+                    + count(client.figures().lost(), "write");
+        }
         return switch (result.verdict().kind()) {
             case VALID -> client.name() + " kept every promise";
             case INVALID -> client.name() + " broke " + count(client.violations(), "promise");
             case UNKNOWN -> "The drill did not see enough";
         };
+    }
+
+    /** Whether an unguarded primary came back empty, and nothing went wrong but the loss, which no client can prevent. */
+    static boolean serversLostWrites(DrillResult result) {
+        ClientResult client = result.clients().get(0);
+        return result.faults().stream().anyMatch(fault -> fault.kind() == FaultKind.UNGUARDED_EMPTY_PRIMARY)
+                && result.verdict().kind() != Verdict.Kind.UNKNOWN
+                && client.figures().lost() > 0
+                && client.findings().stream()
+                        .allMatch(finding -> finding.anomaly() == Anomaly.CONFIRMED_WRITE_LOST
+                                || finding.violations().isEmpty());
     }
 
     /** The reasons of an UNKNOWN verdict, followed by the results of the controls. */
@@ -37,6 +54,9 @@ final class Headline {
         if (result.verdict().kind() == Verdict.Kind.UNKNOWN) {
             sentences.addAll(
                     result.verdict().reasons().stream().map(r -> r + ".").toList());
+        }
+        if (serversLostWrites(result)) {
+            sentences.add(WIPED);
         }
         sentences.add(controls(result));
         return String.join(" ", sentences).strip();

@@ -74,6 +74,9 @@ public final class VerdictTable {
                         .append('\n');
             }
         }
+        if (Headline.serversLostWrites(result)) {
+            text.append("\n" + Headline.of(result) + "\n" + Headline.WIPED + "\n");
+        }
         return text.toString();
     }
 

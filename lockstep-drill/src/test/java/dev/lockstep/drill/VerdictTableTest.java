@@ -50,6 +50,31 @@ class VerdictTableTest {
     }
 
     @Test
+    void blamesTheServersOnlyForWhatAnUnguardedPrimaryWiped() {
+        DrillResult wiped = lostFive(FaultKind.UNGUARDED_EMPTY_PRIMARY, Anomaly.CONFIRMED_WRITE_LOST);
+        assertThat(Headline.of(wiped))
+                .isEqualTo("Without the guard, the servers lost 5 writes in 90 calls through 1 fault.");
+        assertThat(VerdictTable.text(wiped)).contains(Headline.of(wiped), Headline.WIPED);
+        assertThat(Headline.of(lostFive(FaultKind.UNGUARDED_EMPTY_PRIMARY, Anomaly.LOSS_NOT_REPORTED)))
+                .startsWith("Lockstep broke");
+        assertThat(Headline.of(lostFive(FaultKind.GUARDED_EMPTY_PRIMARY, Anomaly.CONFIRMED_WRITE_LOST)))
+                .startsWith("Lockstep broke");
+    }
+
+    private DrillResult lostFive(FaultKind fault, Anomaly anomaly) {
+        Figures.Times none = new Figures.Times(0, 0, 0, 0);
+        ClientResult client = new ClientResult(
+                "Lockstep",
+                List.of(),
+                new Verdict(Verdict.Kind.INVALID, List.of()),
+                List.of(new Finding(anomaly, 9, List.of(new Violation(anomaly, 0, "gone")))),
+                new Figures(90, Map.of(), 0, 9, 5, 0, 0, 0, none, none),
+                result.clients().get(0).throughput());
+        List<FaultWindow> faults = List.of(new FaultWindow(fault, "node-1", 0, 0, 0, 0));
+        return new DrillResult(result.settings(), 1, List.of(), faults, 0, List.of(), List.of(client));
+    }
+
+    @Test
     void namesTheMostFrequentFailureFirst() {
         Figures.Times none = new Figures.Times(0, 0, 0, 0);
         Figures figures =
