@@ -18,7 +18,7 @@ Then it prints what to add to the server's arguments: nothing, or --replicaof HO
   --first                At the very first start: start the server instead of ending with 4
   --user NAME            The ACL user of the data servers. The password is in REDISCLI_AUTH
   --sentinel-user NAME   The ACL user of the sentinels. The password is in REDIS_SENTINEL_PASSWORD
-  --tls, --cacert FILE, --cacertdir DIR, --cert FILE, --key FILE, --sni NAME    As for redis-cli
+  --tls, --cacert FILE, --cert FILE, --key FILE    As for redis-cli
   --cli FILE             The redis-cli or valkey-cli; by default the one on the PATH
 
 Exit codes: 0 the server may start. 2 wrong usage. 3 another server holds the data and has not taken over; if that is a replica,
@@ -70,7 +70,7 @@ seconds() {
   case $2 in '' | *[!0-9]* | ???????*) misuse "$1 takes whole seconds, such as 30; got '$2'." ;; esac
 }
 
-# bounded FUNCTION ARGUMENT...: its output, and the status 124 if its time is up. redis-cli alone would wait for a frozen server for ever.
+# bounded FUNCTION ARGUMENT...: its output, and the status 124 if its time is up. redis-cli waits for a frozen server for ever.
 bounded() {
   sleep "$timeout" > /dev/null &
   nap=$!
@@ -90,14 +90,14 @@ bounded() {
 
 # shellcheck disable=SC2317  # bounded calls it
 client() {
-  login=$user secret=${REDISCLI_AUTH:-${VALKEYCLI_AUTH:-}}
+  login=$user secret=${REDISCLI_AUTH:-}
   [ "$2" != SENTINEL ] || login=$sentinel_user secret=${REDIS_SENTINEL_PASSWORD:-}
   unset REDISCLI_AUTH VALKEYCLI_AUTH
   [ -z "$secret" ] || export REDISCLI_AUTH="$secret"
   to=$1
   shift
   exec "$cli" -h "${to%:*}" -p "${to##*:}" --raw ${login:+--user "$login"} ${tls:+--tls} ${cacert:+--cacert "$cacert"} \
-    ${cacertdir:+--cacertdir "$cacertdir"} ${cert:+--cert "$cert"} ${key:+--key "$key"} ${sni:+--sni "$sni"} "$@"
+    ${cert:+--cert "$cert"} ${key:+--key "$key"} "$@"
 }
 
 # ask ADDRESS COMMAND...: sets reply. Its status tells little: redis-cli may end with 0 after an error.
@@ -304,6 +304,8 @@ verdict() { code=$1 text=$2 advice=${3:-}; }
 # The verdict when there is no primary to follow. Only a server that finds all others empty may start without its data.
 judge_alone() {
   find_holder ''
+  # shellcheck disable=SC2016  # the quotes are for whoever pastes the line
+  certificates="${cacert:+ --cacert '$cacert'}${cert:+ --cert '$cert'}${key:+ --key '$key'}"
   if [ "$own" = log ]; then
     holder=''
     verdict 0 "This server has its data in $data, and starts as configured.${refused:+ But these refuse the guard: $refused}"
@@ -313,7 +315,7 @@ judge_alone() {
     verdict 3 "The replica $holder is loading its data." "Run the guard again when it has finished."
   elif [ -n "$holder" ]; then
     verdict 3 "The replica $holder holds the data, and has not taken over.${own:+ The snapshot $data may be older.}" \
-      "$1 redis-cli -h ${holder%:*} -p ${holder##*:} $2"
+      "$1 ${cli##*/} -h ${holder%:*} -p ${holder##*:}${tls:+ --tls}$certificates $2"
   elif [ -n "$busy" ]; then
     verdict 3 "Cannot tell yet what these hold: ${busy% }." "Run the guard again when they answer."
   elif [ -n "$3" ]; then
@@ -322,7 +324,8 @@ judge_alone() {
     verdict 0 "No other server answers with data. This server has a snapshot in $data, and starts as configured."
   elif [ -n "$silent" ] || [ -z "$alive" ]; then
     verdict 4 "No other server answers with data.${silent:+ These may hold it: ${silent% }.}" \
-      "Start the server that has the data. If none has, as at the very first start, add --first. If one of these is this server, add it with --self."
+      "Start the server that has the data. If none has, as at the very first start, add --first.
+If one of these is this server, add it with --self."
   else
     verdict 0 "No other server would lose data. This server starts as configured."
   fi
@@ -443,7 +446,7 @@ stop_clock() {
 } 2> /dev/null
 
 selves='' peers='' sentinels='' name='' nodes_file='' data='' patience=60 timeout=2 first='' cli='' clock='' own=''
-user='' sentinel_user='' tls='' cacert='' cacertdir='' cert='' key='' sni=''
+user='' sentinel_user='' tls='' cacert='' cert='' key=''
 while [ $# -gt 0 ]; do
   option=$1
   shift
@@ -470,10 +473,8 @@ while [ $# -gt 0 ]; do
     --user) user=$value ;;
     --sentinel-user) sentinel_user=$value ;;
     --cacert) cacert=$value ;;
-    --cacertdir) cacertdir=$value ;;
     --cert) cert=$value ;;
     --key) key=$value ;;
-    --sni) sni=$value ;;
     *) misuse "There is no option $option." ;;
   esac
   case $value in '' | --*) misuse "$option needs a value." ;; esac
@@ -484,9 +485,10 @@ done
 [ -z "$sentinels" ] || [ -z "$nodes_file" ] || misuse "A cluster has no sentinels. Leave out --sentinel or --cluster."
 [ "${sentinels:+both}" = "${name:+both}" ] || misuse "--sentinel and --name go together. Add the missing one."
 [ "$timeout" -gt 0 ] || misuse "--timeout must be 1 second or more."
-[ -n "$tls" ] || [ -z "$cacert$cacertdir$cert$key$sni" ] || misuse "The options for certificates need --tls."
-[ -z "$user" ] || [ -n "${REDISCLI_AUTH:-${VALKEYCLI_AUTH:-}}" ] || misuse "--user needs its password in REDISCLI_AUTH."
-[ -z "$sentinel_user" ] || [ -n "${REDIS_SENTINEL_PASSWORD:-}" ] || misuse "--sentinel-user needs its password in REDIS_SENTINEL_PASSWORD."
+[ -n "$tls" ] || [ -z "$cacert$cert$key" ] || misuse "The options for certificates need --tls."
+[ -z "$user" ] || [ -n "${REDISCLI_AUTH:-}" ] || misuse "--user needs its password in REDISCLI_AUTH."
+[ -z "$sentinel_user" ] || [ -n "${REDIS_SENTINEL_PASSWORD:-}" ] ||
+  misuse "--sentinel-user needs its password in REDIS_SENTINEL_PASSWORD."
 [ -n "$cli" ] || cli=$(command -v redis-cli || command -v valkey-cli) ||
   misuse "Found no redis-cli or valkey-cli on the PATH. Install one, or name it with --cli."
 # A client that does not run would look like servers that do not answer.
@@ -495,7 +497,8 @@ command -v sleep > /dev/null || misuse "Found no sleep on the PATH."
 
 my_id='' stored=''
 if [ -n "$nodes_file" ] && [ -e "$nodes_file" ]; then
-  { [ -f "$nodes_file" ] && [ -r "$nodes_file" ]; } || misuse "Cannot read the file $nodes_file. --cluster takes the node's nodes.conf."
+  { [ -f "$nodes_file" ] && [ -r "$nodes_file" ]; } ||
+    misuse "Cannot read the file $nodes_file. --cluster takes the node's nodes.conf."
   while IFS= read -r line || [ -n "$line" ]; do stored=$stored$line$nl; done < "$nodes_file"
   each_node note_known "$stored"
 fi
@@ -511,7 +514,9 @@ clock=$!
 
 for self in $selves; do
   ask "$self" INFO
-  case $reply in *run_id:* | *NOAUTH*) misuse "A server already answers at $self. --self names the server that is about to start." ;; esac
+  case $reply in
+    *run_id:* | *NOAUTH*) misuse "A server already answers at $self. --self names the server that is about to start." ;;
+  esac
   resolve "${self%:*}"
   for ip in $ips; do selves="$selves $ip:${self##*:}"; done
 done
