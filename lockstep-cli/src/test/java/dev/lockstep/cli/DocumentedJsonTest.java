@@ -58,6 +58,13 @@ class DocumentedJsonTest {
                 .allSatisfy(field -> assertThat(page).contains("`" + field + "`"));
     }
 
+    /** By name, because these records are not public. */
+    @ParameterizedTest
+    @ValueSource(strings = {"WatchState", "History$Picture", "Alarm", "CopyState"})
+    void thePageExplainsEveryFieldThatWatchServes(String record) throws IOException, ClassNotFoundException {
+        thePageExplainsEveryField(Class.forName("dev.lockstep.watch." + record));
+    }
+
     @Test
     void everyExampleIsJson() throws IOException {
         List<JsonNode> examples = EXAMPLE.matcher(Files.readString(PAGE))

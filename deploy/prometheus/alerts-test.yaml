@@ -1,0 +1,169 @@
+# Tests of alerts.yaml, for promtool test rules. Each check lists all alerts that fire, so a double alert fails it.
+rule_files: [alerts.yaml]
+tests:
+  - name: a finding fires once it lasts, and a note never
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_finding{name="shop", code="no-primary", severity="error", where="a:1"}', values: 1x10}
+      - {series: 'lockstep_finding{name="shop", code="replica-down", severity="warn", where="a:1"}', values: 1x10}
+      - {series: 'lockstep_finding{name="shop", code="one-host", severity="note", where="a:1"}', values: 1x10}
+    promql_expr_test:
+      - expr: &firing count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 0m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{alertname="LockstepError"}', value: 1}
+      - expr: *firing
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="LockstepError"}', value: 1}
+          - {labels: '{alertname="LockstepWarning"}', value: 1}
+
+  - name: a failover that watch and two instances count is one alert
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_health{job="w", instance="w", name="shop"}', values: 0x30}
+      - {series: 'lockstep_failovers_total{job="w", instance="w", name="shop"}', values: 0x4 1x30}
+      - {series: 'lockstep_failovers_total{job="app", instance="a"}', values: 0x3 1x30}
+      - {series: 'lockstep_failovers_total{job="app", instance="b"}', values: 0x5 1x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 4m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="LockstepFailover"}', value: 1}
+      - expr: *firing
+        eval_time: 15m
+        exp_samples: []
+
+  - name: without watch the application tells of a failover and its loss
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_failovers_total{job="app", instance="a"}', values: 0x4 1x30}
+      - {series: 'lockstep_failovers_total{job="app", instance="b"}', values: 0x4 1x30}
+      - {series: 'lockstep_writes_lost_total{job="app", instance="a"}', values: 0x4 1x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="LockstepFailover"}', value: 1}
+          - {labels: '{alertname="LockstepDataLost"}', value: 1}
+
+  - name: a rollback counts only with a failover
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_rollbacks_total{job="app", instance="a"}', values: 0x4 1x30}
+      - {series: 'lockstep_failovers_total{job="app", instance="a"}', values: 0x7 1x10}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 6m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="LockstepDataLost"}', value: 1}
+
+  - name: a failed alarm, then watch ends; other targets are not ours
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_alarms_failed_total{job="w", instance="w"}', values: 0 1 1 stale}
+      - {series: 'up{job="w", instance="w"}', values: 1 1 1 0x30}
+      - {series: 'up{job="app", instance="a"}', values: 0x30}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 2m
+        exp_samples:
+          - {labels: '{alertname="LockstepAlarmsFail"}', value: 1}
+      - expr: *firing
+        eval_time: 25m
+        exp_samples:
+          - {labels: '{alertname="LockstepDown"}', value: 1}
+
+  - name: a hindered copy is not also behind
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_sync_hindered{job="s", instance="s"}', values: 1x10 0x10}
+      - {series: 'lockstep_sync_lag_seconds{job="s", instance="s"}', values: 60x21}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="LockstepCopyHindered"}', value: 1}
+      - expr: *firing
+        eval_time: 18m
+        exp_samples:
+          - {labels: '{alertname="LockstepCopyBehind"}', value: 1}
+
+  - name: a copy that does not catch up, and differs
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_sync_hindered{job="s", instance="s"}', values: 0x10}
+      - {series: 'lockstep_sync_shards{job="s", instance="s", phase="full_copy"}', values: 1x10}
+      - {series: 'lockstep_verify_different{job="s", instance="s"}', values: 3x10}
+      - {series: 'lockstep_verify_age_seconds{job="s", instance="s"}', values: 5x10}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 6m
+        exp_samples:
+          - {labels: '{alertname="LockstepCopyBehind"}', value: 1}
+          - {labels: '{alertname="LockstepCopyDiffers"}', value: 1}
+
+  - name: a comparison is overdue
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_verify_age_seconds{job="s", instance="s"}', values: 172700+60x5}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 1m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="LockstepCopyUnverified"}', value: 1}
+
+  - name: the meters that watch repeats of a copy raise nothing
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_sync_lag_seconds{job="w", instance="w", name="shop"}', values: 60x10}
+      - {series: 'lockstep_verify_different{job="w", instance="w", name="shop"}', values: 3x10}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 8m
+        exp_samples: []
+
+  - name: a short wait raises nothing, and a lasting one is one alert
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_calls_held_total{job="app", instance="a"}', values: 0 9x9 10+10x10}
+      - {series: 'lockstep_cache_bypassed_total{job="app", instance="a"}', values: 0x10 10+10x10}
+      - {series: 'lockstep_readthrough_unfilled_total{job="app", instance="a", cache="c"}', values: 0x10 10+10x10}
+      - {series: 'lockstep_readthrough_loads_total{job="app", instance="a", cache="c"}', values: 0x10 10+10x10}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 4m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{alertname="LockstepRedisUnavailable"}', value: 1}
+
+  - name: replicas answer no more, and a cache keeps little
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_reads_total{job="app", instance="a", copy="replica"}', values: 5x10}
+      - {series: 'lockstep_reads_total{job="app", instance="a", copy="primary"}', values: 0+10x10}
+      - {series: 'lockstep_readthrough_unfilled_total{job="app", instance="a", cache="c"}', values: 0+6x10}
+      - {series: 'lockstep_readthrough_loads_total{job="app", instance="a", cache="c"}', values: 0+10x10}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 3m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="LockstepReplicasUnused"}', value: 1}
+          - {labels: '{alertname="LockstepCacheUnfilled"}', value: 1}

@@ -1,0 +1,110 @@
+# Alert rules for the meters of Lockstep. They need no particular job name, and a scrape interval of a minute or less.
+# Scrape a copy either through watch (--copy) or directly. With both, each of its problems raises two alerts.
+groups:
+  - name: lockstep-watch
+    rules:
+      # Findings cover servers, sentinels and copies, so the other meters of watch need no rule.
+      - alert: LockstepError
+        expr: lockstep_finding{severity="error"} == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.name }}: {{ $labels.code }} at {{ $labels.where }}. The page of watch has the fix.'
+      - alert: LockstepWarning
+        expr: lockstep_finding{severity="warn"} == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.name }}: {{ $labels.code }} at {{ $labels.where }}. The page of watch has the fix.'
+      # Watch and every application count the same failover. The count of the applications matters only if watch has none.
+      - alert: LockstepFailover
+        expr: |
+          max by (name) (increase(lockstep_failovers_total[10m]) > 0 and lockstep_health)
+          or on () max by (job) (increase(lockstep_failovers_total[10m]) > 0)
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ or $labels.name $labels.job }}: a primary has changed. If nobody planned that, find out why.'
+      - alert: LockstepAlarmsFail
+        expr: increase(lockstep_alarms_failed_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: 'The watch at {{ $labels.instance }} could not deliver an alarm. Its log says why.'
+      # The second part picks the targets that were a watch or a sync within the last day.
+      - alert: LockstepDown
+        expr: |
+          up == 0 and on (job, instance)
+          (last_over_time(lockstep_alarms_failed_total[1d]) or last_over_time(lockstep_sync_hindered[1d]))
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The watch or sync at {{ $labels.instance }} does not answer. Read its log, and start it again.'
+
+  # Watch repeats some meters of a copy, but not lockstep_sync_hindered and lockstep_verify_age_seconds. So these rules leave its
+  # copies to the findings. They also report only the cause: a hindered copy is not reported as behind, too.
+  - name: lockstep-sync
+    rules:
+      - alert: LockstepCopyHindered
+        expr: lockstep_sync_hindered > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'The copy at {{ $labels.instance }} makes no progress. Its log says why.'
+      - alert: LockstepCopyBehind
+        expr: |
+          lockstep_sync_hindered == 0 and
+          (lockstep_sync_lag_seconds > 10 or sum without (phase) (lockstep_sync_shards{phase!="live"}) > 0)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The copy at {{ $labels.instance }} is more than 10 s behind, or has not caught up yet.'
+      - alert: LockstepCopyDiffers
+        expr: lockstep_verify_different > 0 and lockstep_verify_age_seconds
+        labels: {severity: critical}
+        annotations:
+          summary: 'Keys of the copy at {{ $labels.instance }} differ from the source. lockstep verify names them.'
+      # Two days. Raise that if --verify-every is longer than a day.
+      - alert: LockstepCopyUnverified
+        expr: lockstep_verify_age_seconds > 2 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: 'No comparison of the copy at {{ $labels.instance }} has ended for two days. Its log says why.'
+
+  # One alert for each job, however many instances the application has.
+  - name: lockstep-client
+    rules:
+      # A rollback without a failover may come from a forged session token, which must not wake anybody.
+      - alert: LockstepDataLost
+        expr: |
+          sum by (job) (increase(lockstep_writes_lost_total[10m])) > 0
+          or sum by (job) (increase(lockstep_rollbacks_total[10m]) and increase(lockstep_failovers_total[10m]) > 0) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.job }}: a failover lost data that the application had written or read.'
+      # One short outage stays in the window for two minutes, so only a lasting one reaches three.
+      - alert: LockstepRedisUnavailable
+        expr: |
+          sum by (job) (rate(lockstep_calls_held_total[2m])) > 0
+          or sum by (job) (rate(lockstep_cache_bypassed_total[2m])) > 0
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.job }}: calls keep waiting for a primary, or cache reads go to the database.'
+      - alert: LockstepReplicasUnused
+        expr: |
+          sum by (job) (rate(lockstep_reads_total{copy="replica"}[2m])) == 0
+          and sum by (job) (rate(lockstep_reads_total{copy="primary"}[2m])) > 0
+          and sum by (job) (lockstep_reads_total{copy="replica"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.job }}: replicas answer no reads any more. They may be down or behind.'
+      - alert: LockstepCacheUnfilled
+        expr: |
+          sum by (job, cache) (rate(lockstep_readthrough_unfilled_total[2m]))
+          > sum by (job, cache) (rate(lockstep_readthrough_loads_total[2m])) / 2
+          unless on (job) rate(lockstep_cache_bypassed_total[2m]) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.job }}: the cache {{ $labels.cache }} keeps less than half of what it loads.'
