@@ -3,7 +3,9 @@ package dev.lockstep.watch;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.Role;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** The recent answers of one data node, which turn its offsets into times. Times are milliseconds since 1970. Thread-safe. */
@@ -48,10 +50,17 @@ final class NodeLog {
         }
         samples.add(new Sample(asked, now, position.offset()));
         if (samples.size() > MOST_SAMPLES) { // thinned and not cut off, so that a lag of hours is still known
-            for (int i = MOST_SAMPLES / 2; i > 0; i -= 2) {
-                samples.remove(i);
-            }
+            samples.remove(mostCrowded(now));
         }
+    }
+
+    /** The sample whose neighbours are closest to each other, in relation to their age. */
+    private int mostCrowded(long now) {
+        return IntStream.range(1, samples.size() - 2 - RATE_INTERVALS)
+                .boxed()
+                .min(Comparator.comparingDouble(i -> (double) (samples.get(i + 1).answered - samples.get(i - 1).answered)
+                        / (now - samples.get(i).answered)))
+                .orElseThrow();
     }
 
     /** A copy that later answers leave alone. */

@@ -1,0 +1,82 @@
+package dev.lockstep.watch;
+
+import static dev.lockstep.watch.Watching.codes;
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import com.sun.net.httpserver.HttpServer;
+import dev.lockstep.doctor.Severity;
+import java.io.IOException;
+import java.net.InetSocketAddress;
+import java.net.URI;
+import java.time.Duration;
+import java.util.List;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.CopyOnWriteArrayList;
+import org.junit.jupiter.api.Test;
+
+class AlarmsTest {
+
+    private final CopyRules rules = new CopyRules("<i>standby</i>", Duration.ofSeconds(10));
+
+    private static CopyState behind(long millis) {
+        return new CopyState(1, "from", "to", "live", null, 1L, null, 1L, millis, null, null);
+    }
+
+    private List<Issue> lastingLag() {
+        assertThat(rules.answered(behind(11_000), List.of(), 0)).isEmpty();
+        return rules.answered(behind(12_000), List.of(), CopyRules.PATIENCE);
+    }
+
+    @Test
+    void aFindingRaisesOneAlarmHoweverItsFiguresChange() {
+        List<Issue> first = lastingLag();
+        List<Issue> later = rules.answered(behind(99_000), first, 60_000);
+        assertThat(Alarm.between("x", List.of(), first, Severity.WARN, 0)).extracting(Alarm::status).containsExactly("firing");
+        assertThat(Alarm.between("x", List.of(), first, Severity.ERROR, 0)).isEmpty();
+        assertThat(Alarm.between("x", first, later, Severity.WARN, 0)).isEmpty();
+        assertThat(later.get(0).since()).isEqualTo(first.get(0).since());
+        List<Issue> mended = rules.answered(behind(0), later, 61_000);
+        assertThat(Alarm.between("x", later, mended, Severity.WARN, 0)).extracting(Alarm::status).containsExactly("resolved");
+    }
+
+    @Test
+    void aCopyThatFallsSilentIsNotMended() {
+        List<Issue> silent = rules.silent("why", lastingLag(), 6_000);
+        assertThat(codes(silent)).containsExactly("copy-behind");
+        assertThat(codes(rules.silent("why", silent, 11_000))).containsExactly("copy-unreachable", "copy-behind");
+    }
+
+    @Test
+    void anAddressIsCalledAgainOnlyIfThatMayHelp() throws IOException, InterruptedException {
+        Alarm alarm = Alarm.between("x", List.of(), lastingLag(), Severity.WARN, 0).get(0);
+        Queue<Integer> statuses = new ConcurrentLinkedQueue<>(List.of(503, 204, 404));
+        List<Alarm> received = new CopyOnWriteArrayList<>();
+        HttpServer server = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
+        server.createContext("/", exchange -> {
+            received.add(Json.MAPPER.readValue(new String(exchange.getRequestBody().readAllBytes(), UTF_8), Alarm.class));
+            exchange.sendResponseHeaders(statuses.remove(), -1);
+            exchange.close();
+        });
+        server.start();
+        try {
+            var address = new AlarmReceiver.Address(URI.create("http://127.0.0.1:" + server.getAddress().getPort() + "/secret"));
+            address.deliver(alarm);
+            assertThat(received).containsExactly(alarm, alarm);
+            assertThatThrownBy(() -> address.deliver(alarm)).hasMessageContaining("status 404").hasMessageNotContaining("secret");
+            assertThat(received).hasSize(3);
+        } finally {
+            server.stop(0);
+        }
+    }
+
+    @Test
+    void aCommandThatFailsIsCounted() {
+        Alarms alarms = new Alarms(List.of(new AlarmReceiver.Command("exit 3")));
+        Alarm.between("x", List.of(), lastingLag(), Severity.WARN, 0).forEach(alarms::raise);
+        alarms.close();
+        assertThat(alarms.failed()).isOne();
+    }
+}

@@ -1,0 +1,76 @@
+package dev.lockstep.watch;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.lockstep.watch.HistoryStore.Stored;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.ValueSource;
+
+class HistoryTest {
+
+    @TempDir
+    Path folder;
+
+    @Test
+    void aFlappingNodeLeavesABoundedFileThatOpensWhole() throws IOException {
+        History history = new History(History.Saved.EMPTY);
+        long now = 0;
+        for (int i = 0; i < 2 * History.MOST_SPANS; i++) {
+            now += 50_000;
+            history.state("shard", "node", i % 2 == 0 ? "replica" : "no-answer", now);
+            history.lag(i, now);
+            if (i % 10 == 0) {
+                history.add(Event.of(now, Event.NO_ANSWER, "shard", "node"));
+            }
+            history.keep(Set.of("node"), now);
+        }
+        History.Saved saved = history.saved(now);
+        assertThat(saved.spans()).hasSize(History.MOST_SPANS + 1);
+        assertThat(saved.events()).hasSize(History.MOST_EVENTS);
+        try (HistoryStore store = new HistoryStore(folder)) {
+            store.save("../shop", Stored.of(saved, List.of(), List.of()));
+            assertThat(store.load("../shop").history()).isEqualTo(saved);
+            assertThat(store.load("../SHOP")).isEqualTo(Stored.EMPTY);
+        }
+        assertThat(Files.size(file())).isLessThan(2 << 20);
+        history.keep(Set.of(), now);
+        history.keep(Set.of(), now + Range.WEEK.millis + 1);
+        assertThat(history.saved(now).spans()).isEmpty();
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"", "{\"format\":1,\"hist", "{\"format\":1}", "[]"})
+    void aDamagedFileIsSetAside(String content) throws IOException {
+        try (HistoryStore store = new HistoryStore(folder)) {
+            store.save("shop", Stored.EMPTY);
+            Path file = Files.writeString(file(), content);
+            assertThat(store.load("shop")).isEqualTo(Stored.EMPTY);
+            assertThat(Path.of(file + ".damaged")).hasContent(content);
+        }
+    }
+
+    @Test
+    void aNewerFormatAndASecondWatchAreRefused() throws IOException {
+        try (HistoryStore store = new HistoryStore(folder)) {
+            store.save("shop", Stored.EMPTY);
+            Files.writeString(file(), "{\"format\":2}");
+            assertThatThrownBy(() -> store.load("shop")).hasMessageContaining("format 2 of a newer release");
+            assertThatThrownBy(() -> new HistoryStore(folder)).hasMessageContaining("another watch uses it");
+        }
+    }
+
+    private Path file() throws IOException {
+        try (Stream<Path> files = Files.list(folder)) {
+            return files.filter(file -> file.toString().endsWith(".json")).findFirst().orElseThrow();
+        }
+    }
+}
