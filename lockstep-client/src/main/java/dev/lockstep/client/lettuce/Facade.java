@@ -9,6 +9,11 @@ import io.lettuce.core.api.push.PushListener;
 import io.lettuce.core.api.sync.RedisCommands;
 import io.lettuce.core.cluster.api.sync.RedisClusterCommands;
 import io.lettuce.core.codec.RedisCodec;
+import io.lettuce.core.output.StatusOutput;
+import io.lettuce.core.protocol.AsyncCommand;
+import io.lettuce.core.protocol.Command;
+import io.lettuce.core.protocol.CommandType;
+import io.lettuce.core.protocol.CompleteableCommand;
 import io.lettuce.core.protocol.ConnectionFacade;
 import io.lettuce.core.protocol.PushHandler;
 import io.lettuce.core.protocol.RedisCommand;
@@ -28,6 +33,9 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
     private static final Duration FOR_EVER = Duration.ofDays(3650);
 
     private final Dispatcher dispatcher;
+
+    /** Tells Lettuce that the last MULTI has failed; null if there is nothing to tell. */
+    private volatile @Nullable Runnable failedMulti;
 
     /**
      * Makes a facade and sets its options, which the first synchronous call reads.
@@ -105,6 +113,35 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
         List<RedisCommand<K, V, ?>> dispatched = new ArrayList<>(commands.size());
         commands.forEach(command -> dispatched.add(dispatch(command)));
         return dispatched;
+    }
+
+    /**
+     * Lettuce forgets a transaction on the thread that fails its MULTI, and a caller that is just adding a command then gets a
+     * NullPointerException. So Lettuce sees a stand-in for the MULTI, which fails on the caller's thread, before its next command.
+     */
+    @Override
+    protected <T> RedisCommand<K, V, T> preProcessCommand(RedisCommand<K, V, T> command) {
+        Runnable failed = failedMulti;
+        if (failed != null) {
+            failedMulti = null;
+            failed.run();
+        }
+        if (command.getType() != CommandType.MULTI || !(command instanceof CompleteableCommand<?> multi)) {
+            return super.preProcessCommand(command);
+        }
+        RedisCommand<K, V, String> standIn = super.preProcessCommand(
+                new AsyncCommand<>(new Command<>(CommandType.MULTI, new StatusOutput<>(getCodec()))));
+        multi.onComplete((reply, failure) -> {
+            if (failure != null) {
+                failedMulti = () -> standIn.completeExceptionally(failure);
+            }
+        });
+        return command;
+    }
+
+    @Override
+    public boolean isMulti() {
+        return failedMulti == null && super.isMulti();
     }
 
     /** Passes each command to the dispatcher, which decides when to flush. */
