@@ -52,6 +52,8 @@ class ArchitectureTest {
             "SystemScheduler",
             "readthrough",
             "CachedDatabase",
+            "watch",
+            "Watch",
             "topology nearcache sync drill doctor cli local",
             "TopologyWatcher Drill CopyDrill DatabaseDrill Sync Verify Observation Asker Deadline Flow NodeProxy"
                     + " Certificates RepeatedComparison");
@@ -120,16 +122,24 @@ class ArchitectureTest {
                         .that(DescribedPredicate.not(are("nearcache")))
                         .should()
                         .dependOnClassesThat(resideInAnyPackage("com.github.benmanes.."))));
-        rules.put("Only `cli` knows picocli. Only `cli` and `readthrough` write JSON.", () -> {
+        rules.put("Only `cli` knows picocli. Only `cli`, `watch` and `readthrough` write JSON.", () -> {
             noClasses()
                     .that(DescribedPredicate.not(are("cli")))
                     .should()
                     .dependOnClassesThat(resideInAnyPackage("picocli.."))
                     .check(CODE);
             noClasses()
-                    .that(DescribedPredicate.not(are("cli").or(are("readthrough"))))
+                    .that(DescribedPredicate.not(are("cli").or(are("watch")).or(are("readthrough"))))
                     .should()
                     .dependOnClassesThat(resideInAnyPackage("tools.jackson..", "com.fasterxml.."))
+                    .check(CODE);
+        });
+        rules.put("`watch` knows `doctor` and `topology`, and no other module. No other module serves HTTP.", () -> {
+            noClasses().that(are("watch")).should().dependOnClassesThat(modulesOtherThan("watch", "doctor", "topology")).check(CODE);
+            noClasses()
+                    .that(DescribedPredicate.not(are("watch")))
+                    .should()
+                    .dependOnClassesThat(resideInAnyPackage("com.sun.net.httpserver.."))
                     .check(CODE);
         });
         rules.put(
@@ -216,7 +226,7 @@ class ArchitectureTest {
     @Test
     void theModulesAreAllSeen() {
         for (String module :
-                List.of("local", "topology", "client", "nearcache", "readthrough", "sync", "drill", "cli")) {
+                List.of("local", "topology", "client", "nearcache", "readthrough", "sync", "watch", "drill", "cli")) {
             assertThat(CODE.stream().filter(are(module))).as(module).isNotEmpty();
         }
     }
