@@ -76,6 +76,7 @@ launch() {
   case "$* " in
     drill*--workload?database*) options+=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC) ;; # its callers mostly wait
     'drill '*) ;;
+    'watch '*) options+=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xms24m -Xmn8m) ;; # else its size would follow the machine's
     *) options+=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC) ;;
   esac
 

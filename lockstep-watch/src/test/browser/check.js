@@ -21,9 +21,10 @@ async function startWatch(history, ...subjects) {
 }
 
 async function aCopyFallsBehind(page, primary) {
-    await send(primary, ...Array.from({ length: 20 * RATE }, (_, i) => ['SET', `cart:${i % 500}`, i]));
+    await send(primary, ...Array.from({ length: 40 * RATE }, (_, i) => ['SET', `cart:${i % 500}`, i]));
     await shows(page, '#copies [data-code=copy-behind]');
     await look(page, shots, 'copy-behind');
+    await shows(page, '#copies [data-code=copy-behind]'); // it lasted for all the pictures
     await shows(page, 'h1[data-health=ok]');
 }
 
