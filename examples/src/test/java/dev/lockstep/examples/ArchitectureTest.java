@@ -135,7 +135,11 @@ class ArchitectureTest {
                     .check(CODE);
         });
         rules.put("`watch` knows `doctor` and `topology`, and no other module. No other module serves HTTP.", () -> {
-            noClasses().that(are("watch")).should().dependOnClassesThat(modulesOtherThan("watch", "doctor", "topology")).check(CODE);
+            noClasses()
+                    .that(are("watch"))
+                    .should()
+                    .dependOnClassesThat(modulesOtherThan("watch", "doctor", "topology"))
+                    .check(CODE);
             noClasses()
                     .that(DescribedPredicate.not(are("watch")))
                     .should()

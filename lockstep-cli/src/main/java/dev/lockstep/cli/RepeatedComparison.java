@@ -85,7 +85,8 @@ final class RepeatedComparison implements MeterBinder, AutoCloseable {
             report(verify.listener(new WhileLive()).run());
             return true;
         } catch (FellBehind e) {
-            LOG.info("The comparison was given up, because the copy fell behind. Another follows when the copy is live");
+            LOG.info(
+                    "The comparison was given up, because the copy fell behind. Another follows when the copy is live");
         } catch (RuntimeException e) {
             if (!closed) {
                 String why = Failures.masked(e.getMessage() == null ? e.toString() : e.getMessage());

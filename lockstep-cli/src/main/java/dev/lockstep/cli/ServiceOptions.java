@@ -27,8 +27,9 @@ final class ServiceOptions {
     @Option(
             names = "--listen",
             paramLabel = "ADDRESS",
-            description = "Serve /metrics, /healthz, /readyz, and the state that watch shows. Give a port such as 9641 for"
-                    + " 127.0.0.1, or HOST:PORT.",
+            description =
+                    "Serve /metrics, /healthz, /readyz, and the state that watch shows. Give a port such as 9641 for"
+                            + " 127.0.0.1, or HOST:PORT.",
             order = 40)
     private @Nullable String listen;
 
@@ -38,7 +39,8 @@ final class ServiceOptions {
     @Option(
             names = "--verify-every",
             paramLabel = "TIME",
-            description = "Compare the two once the copy is live, and again this long after each comparison, such as 6h.",
+            description =
+                    "Compare the two once the copy is live, and again this long after each comparison, such as 6h.",
             converter = Durations.class,
             order = 42)
     private @Nullable Duration verifyEvery;

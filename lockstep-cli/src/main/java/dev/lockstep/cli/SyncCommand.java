@@ -208,21 +208,22 @@ final class SyncCommand implements Callable<Integer> {
             return StopSignal.stops(ExitCode.INTERRUPTED, () -> preflight(settings, output));
         }
         return StopSignal.stops(
-                untilCaughtUp || cutOver ? ExitCode.INTERRUPTED : ExitCode.OK, () -> run(settings, access, verify, output));
+                untilCaughtUp || cutOver ? ExitCode.INTERRUPTED : ExitCode.OK,
+                () -> run(settings, access, verify, output));
     }
 
     private SyncSettings settings() {
-            SyncSettings settings = keys.applyTo(Sync.from(pair.from()).to(pair.to()))
-                    .keysPerSecond(rate.keys())
-                    .bytesPerSecond(rate.bytes())
-                    .ignoreSourceMemory(ignoreSourceMemory)
-                    .acceptLoss(acceptLoss)
-                    .writesStopped(writesStopped)
-                    .lose(lose)
-                    .psyncCommand(psyncCommand);
-            settings = common.isGiven("--existing") ? settings.existing(existing) : settings;
-            settings = spool == null ? settings : settings.spool(spool);
-            return spoolSize == null ? settings : settings.spoolBytes(spoolSize);
+        SyncSettings settings = keys.applyTo(Sync.from(pair.from()).to(pair.to()))
+                .keysPerSecond(rate.keys())
+                .bytesPerSecond(rate.bytes())
+                .ignoreSourceMemory(ignoreSourceMemory)
+                .acceptLoss(acceptLoss)
+                .writesStopped(writesStopped)
+                .lose(lose)
+                .psyncCommand(psyncCommand);
+        settings = common.isGiven("--existing") ? settings.existing(existing) : settings;
+        settings = spool == null ? settings : settings.spool(spool);
+        return spoolSize == null ? settings : settings.spoolBytes(spoolSize);
     }
 
     private Verify comparison() {

@@ -11,8 +11,9 @@ final class TokenOption {
     @Option(
             names = "--token-file",
             paramLabel = "FILE",
-            description = "A file with the token that HTTP requests must have. Needed if other machines can reach --listen."
-                    + " Default: the value of LOCKSTEP_TOKEN, if it is set.",
+            description =
+                    "A file with the token that HTTP requests must have. Needed if other machines can reach --listen."
+                            + " Default: the value of LOCKSTEP_TOKEN, if it is set.",
             order = 41)
     private @Nullable Path file;
 

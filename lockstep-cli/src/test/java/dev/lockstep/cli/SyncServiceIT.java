@@ -50,7 +50,8 @@ class SyncServiceIT {
             String line = "sync --log --listen 0 --verify-every 1s --exclude excluded --spool " + temp + " --from "
                     + source.uri() + SLOW + " --to " + target.uri() + SLOW;
             try (Child child = Child.start(temp, Map.of("LOCKSTEP_TOKEN", TOKEN), line.split(" ", -1))) {
-                await().atMost(BOUND).untilAsserted(() -> assertThat(child.err()).contains("Comparison: equal"));
+                await().atMost(BOUND)
+                        .untilAsserted(() -> assertThat(child.err()).contains("Comparison: equal"));
                 URI server = URI.create(child.err().replaceFirst("(?s).*Listening on (\\S+).*", "$1"));
                 assertThat(get(server, "readyz")).startsWith("200");
                 assertThat(get(server, "metrics"))

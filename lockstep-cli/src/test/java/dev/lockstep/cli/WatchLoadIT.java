@@ -33,7 +33,8 @@ class WatchLoadIT {
 
     private static final int PRIMARIES = 100;
     private static final int BROWSERS = 10;
-    private static final Pattern MICROSECONDS = Pattern.compile("(?m)^cmdstat_(?!replconf|ping)[^:]+:calls=\\d+,usec=(\\d+)");
+    private static final Pattern MICROSECONDS =
+            Pattern.compile("(?m)^cmdstat_(?!replconf|ping)[^:]+:calls=\\d+,usec=(\\d+)");
 
     @TempDir
     Path folder;
@@ -68,13 +69,20 @@ class WatchLoadIT {
         List<LocalServer> servers =
                 deployments.stream().flatMap(each -> each.dataNodes().stream()).toList();
         String[] args = Stream.concat(
-                        Stream.of("watch", "--listen", "0", "--history", folder.resolve("history").toString()),
-                        deployments.stream().map(each -> "n" + each.dataNodes().get(0).port() + "=" + each.uri()))
+                        Stream.of(
+                                "watch",
+                                "--listen",
+                                "0",
+                                "--history",
+                                folder.resolve("history").toString()),
+                        deployments.stream()
+                                .map(each -> "n" + each.dataNodes().get(0).port() + "=" + each.uri()))
                 .toArray(String[]::new);
         try (Child watch = Child.start(folder, Map.of("JAVA_TOOL_OPTIONS", optionsOfTheLauncher()), args)) {
             URI page = URI.create(watch.line().replaceFirst(".* ", ""));
             String history = "api/v1/history?deployment=n" + servers.get(0).port();
-            System.out.println("| Minute | Browsers | watch, % of a core | watch, MB | Commands at a server, % of a core |");
+            System.out.println(
+                    "| Minute | Browsers | watch, % of a core | watch, MB | Commands at a server, % of a core |");
             int minutes = Integer.getInteger("lockstep.watch.minutes");
             for (int minute = 1; minute <= minutes; minute++) {
                 int browsers = minute == minutes ? BROWSERS : 0;

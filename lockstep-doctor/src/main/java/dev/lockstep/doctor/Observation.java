@@ -186,8 +186,7 @@ public final class Observation implements AutoCloseable {
     }
 
     private boolean isAsked() {
-        return watcher.sentinels().stream().allMatch(SentinelView::isAsked)
-                && nodes().allMatch(Node::isAsked);
+        return watcher.sentinels().stream().allMatch(SentinelView::isAsked) && nodes().allMatch(Node::isAsked);
     }
 
     /** Whether the topology has every replica that a primary lists. In a cluster the slot map lists them all. */

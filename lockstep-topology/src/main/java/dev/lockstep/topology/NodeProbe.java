@@ -69,13 +69,14 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
                 ? commands.clusterSlots().toCompletableFuture().handle(this::hosts)
                 : CompletableFuture.completedFuture(null);
         return CompletableFuture.allOf(replication, persistence, server, nodes, preferred)
-                .thenApply(done -> new Answer(replication.join(), persistence.join(), server.join(), nodes.join(), preferred.join()));
+                .thenApply(done -> new Answer(
+                        replication.join(), persistence.join(), server.join(), nodes.join(), preferred.join()));
     }
 
     record Answer(
             String replication,
- String persistence,
- @Nullable String server,
+            String persistence,
+            @Nullable String server,
             @Nullable MapAnswer nodes,
             @Nullable PreferredHosts hosts) {}
 
@@ -109,7 +110,8 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
                 if (answer.nodes() != null && answer.nodes().text() != null) {
                     accept(ClusterNodes.parse(answer.nodes().text()), answer.hosts());
                 }
-                ReplicationInfo seen = ReplicationInfo.parse(answer.replication()).translated(context::reached);
+                ReplicationInfo seen =
+                        ReplicationInfo.parse(answer.replication()).translated(context::reached);
                 accept(seen);
                 report(seen, answer.persistence());
             }

@@ -65,7 +65,11 @@ public final class TopologyWatcher implements AutoCloseable {
     private volatile List<SentinelView> sentinels = List.of();
     private volatile boolean closed;
 
-    private TopologyWatcher(Deployment deployment, ClientResources resources, LongSupplier clock, @Nullable Consumer<NodeReport> monitor) {
+    private TopologyWatcher(
+            Deployment deployment,
+            ClientResources resources,
+            LongSupplier clock,
+            @Nullable Consumer<NodeReport> monitor) {
         this.monitored = monitor != null;
         this.deployment = deployment;
         this.clock = clock;
@@ -73,8 +77,8 @@ public final class TopologyWatcher implements AutoCloseable {
         client.setOptions(deployment.clientOptions());
         this.sentinelClient = new AsyncClient(resources);
         sentinelClient.setOptions(deployment.sentinelOptions());
-        this.shards =
-                Shards.of(new ProbeContext(deployment, client, sentinelClient, tasks::add, clock, histories, names, monitor));
+        this.shards = Shards.of(
+                new ProbeContext(deployment, client, sentinelClient, tasks::add, clock, histories, names, monitor));
         this.current = new Topology(0, shards.shards());
         this.unverified = current;
         this.thread = new Thread(this::run, "lockstep-topology-" + NUMBER.incrementAndGet());
@@ -130,7 +134,8 @@ public final class TopologyWatcher implements AutoCloseable {
      *
      * @param reports takes each answer of a data node, on the watcher's thread; must not block
      */
-    public static TopologyWatcher openToMonitor(Deployment deployment, ClientResources resources, Consumer<NodeReport> reports) {
+    public static TopologyWatcher openToMonitor(
+            Deployment deployment, ClientResources resources, Consumer<NodeReport> reports) {
         TopologyWatcher watcher = new TopologyWatcher(deployment, resources, System::nanoTime, reports);
         watcher.thread.start();
         return watcher;

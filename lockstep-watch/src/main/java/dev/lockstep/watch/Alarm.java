@@ -16,14 +16,20 @@ import java.util.stream.Collectors;
  */
 record Alarm(int schemaVersion, Instant at, String status, String name, String summary, Issue finding) {
 
-    /** The alarms for a change of findings. The new ones come first, so that a warning that becomes an error never looks mended. */
+    /** The alarms for a change of findings. A warning that becomes an error fires again, and is not resolved. */
     static List<Alarm> between(String name, List<Issue> before, List<Issue> after, Severity least, long now) {
         List<Alarm> alarms = new ArrayList<>();
         for (Issue issue : onlyIn(after, before, least)) {
             alarms.add(of(now, "firing", name, issue.severity(), issue));
         }
         for (Issue issue : onlyIn(before, after, least)) {
-            alarms.add(of(now, "resolved", name, "resolved", issue));
+            boolean goesOn = after.stream()
+                    .anyMatch(other -> other.level().compareTo(least) >= 0
+                            && other.code().equals(issue.code())
+                            && other.where().equals(issue.where()));
+            if (!goesOn) {
+                alarms.add(of(now, "resolved", name, "resolved", issue));
+            }
         }
         return alarms;
     }

@@ -35,7 +35,9 @@ sealed interface AlarmReceiver {
                             "SEVERITY", alarm.finding().severity(),
                             "SUMMARY", alarm.summary())
                     .forEach((name, value) -> builder.environment()
-                            .put("LOCKSTEP_ALARM_" + name, value.substring(0, Math.min(value.length(), LONGEST_VARIABLE))));
+                            .put(
+                                    "LOCKSTEP_ALARM_" + name,
+                                    value.substring(0, Math.min(value.length(), LONGEST_VARIABLE))));
             Process process = builder.start();
             try {
                 // On another thread, because a command that reads nothing would block a long text beyond the timeout.

@@ -73,7 +73,9 @@ final class Alarms implements AutoCloseable {
         for (ExecutorService queue : queues.values()) {
             queue.shutdown();
             if (!Threads.awaitEnd(queue, SECONDS_TO_FINISH)) {
-                LOG.warn("{} alarms were still waiting, and are not delivered", queue.shutdownNow().size());
+                LOG.warn(
+                        "{} alarms were still waiting, and are not delivered",
+                        queue.shutdownNow().size());
                 Threads.awaitEnd(queue, 1);
             }
         }

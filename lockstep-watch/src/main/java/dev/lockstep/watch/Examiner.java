@@ -3,6 +3,7 @@ package dev.lockstep.watch;
 import dev.lockstep.doctor.Finding;
 import dev.lockstep.doctor.Observation;
 import dev.lockstep.topology.SentinelView;
+import dev.lockstep.topology.Topology;
 import java.time.Clock;
 import java.util.ArrayList;
 import java.util.List;
@@ -26,6 +27,9 @@ final class Examiner {
     private static final long INTERVAL_PER_SERVER = 300;
     private static final long REST_PER_SERVER = 10;
 
+    /** A JVM that has just started needs seconds to find the primary. An alarm in that time would be false. */
+    private static final long PATIENCE_AT_START = 10_000;
+
     /** Settings change seldom, so they are read only at every twelfth interval. */
     private static final int SET_UP_EVERY = 12;
 
@@ -33,6 +37,7 @@ final class Examiner {
     private final Executor threads;
     private final Clock clock;
     private final Runnable done;
+    private final long startedAt;
     private final AtomicBoolean running = new AtomicBoolean();
 
     private volatile List<Issue> present;
@@ -50,19 +55,22 @@ final class Examiner {
         this.threads = threads;
         this.clock = clock;
         this.done = done;
+        this.startedAt = clock.millis();
     }
 
     /** @param servers how many this process follows, in all deployments */
     void duty(int servers, long now) {
+        Topology topology = observation.watcher().seen();
+        if (topology.version() == 0 && Math.abs(now - startedAt) < PATIENCE_AT_START) {
+            return;
+        }
         long interval = Math.max(SHORTEST_INTERVAL, servers * INTERVAL_PER_SERVER);
         List<Object> structure = structure();
-        long own = observation.watcher().seen().shards().stream()
-                .flatMap(FollowedDeployment::nodes)
-                .count();
+        long own = topology.shards().stream().flatMap(FollowedDeployment::nodes).count();
         // Without a primary a topology has no versions, so its changes are unknown.
         long wait = !structure.equals(seen)
                 ? own * REST_PER_SERVER
-                : observation.watcher().seen().version() == 0 ? SHORTEST_INTERVAL : interval;
+                : topology.version() == 0 ? SHORTEST_INTERVAL : interval;
         if (Math.abs(now - presentAt) >= wait && running.compareAndSet(false, true)) {
             seen = structure;
             threads.execute(() -> examine(Math.abs(now - setUpAt) >= interval * SET_UP_EVERY));

@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.io.InputStream;
 import java.net.HttpURLConnection;
 import java.net.URI;
+import java.net.UnknownHostException;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.List;
@@ -57,7 +58,7 @@ final class FollowedCopy {
             CopyState state = ask();
             view = view(true, rules.answered(state, before, clock.millis()), state);
         } catch (IOException e) {
-            String why = e.getClass() == IOException.class ? e.getMessage() : e.toString();
+            String why = e instanceof UnknownHostException ? "its host name does not resolve" : e.getMessage();
             view = view(false, rules.silent(url + ": " + why, before, clock.millis()), view.state());
         }
     }

@@ -62,7 +62,12 @@ final class FollowedDeployment {
         long now = clock.millis();
         ReplicationInfo info = report.info();
         log(report.address())
-                .answered(info.role(), info.position(), report.changes(), now - report.took().toMillis(), now);
+                .answered(
+                        info.role(),
+                        info.position(),
+                        report.changes(),
+                        now - report.took().toMillis(),
+                        now);
     }
 
     private NodeLog log(NodeAddress address) {
@@ -79,7 +84,8 @@ final class FollowedDeployment {
             return;
         }
         topology = seen;
-        // Half of the timeout, so that a slow answer before the silence does not make a frozen node look like a dead one.
+        // Half of the timeout, so that a slow answer before the silence does not make a frozen node look like a dead
+        // one.
         long lateAfter = Watch.INTERVAL.toMillis() + deployment.socketTimeout().toMillis() / 2;
         List<ShardState> states = new ArrayList<>();
         Set<String> members = new HashSet<>();

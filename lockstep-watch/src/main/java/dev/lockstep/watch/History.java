@@ -165,7 +165,8 @@ final class History {
                 List<Picture.Part> parts = known == null ? new ArrayList<>() : known.spans;
                 parts.add(new Picture.Part(
                         Instant.ofEpochMilli(Math.max(from, span.from)), Instant.ofEpochMilli(span.to), span.state));
-                // The latest name counts: a cluster's shard is named after the node that led it when this process started.
+                // The latest name counts: a cluster's shard is named after the node that led it when this process
+                // started.
                 lanes.put(span.address, new Picture.Lane(span.shard, span.address, parts));
             }
         }

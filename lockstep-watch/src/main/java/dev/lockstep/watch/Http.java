@@ -20,7 +20,9 @@ final class Http {
         try {
             URI uri = new URI(text.strip());
             boolean isHttp = "http".equalsIgnoreCase(uri.getScheme()) || "https".equalsIgnoreCase(uri.getScheme());
-            if (isHttp && uri.getRawAuthority() != null && !uri.getRawAuthority().contains("@")) {
+            if (isHttp
+                    && uri.getRawAuthority() != null
+                    && !uri.getRawAuthority().contains("@")) {
                 return uri;
             }
         } catch (URISyntaxException malformed) {

@@ -58,8 +58,9 @@ final class NodeLog {
     private int mostCrowded(long now) {
         return IntStream.range(1, samples.size() - 2 - RATE_INTERVALS)
                 .boxed()
-                .min(Comparator.comparingDouble(i -> (double) (samples.get(i + 1).answered - samples.get(i - 1).answered)
-                        / (now - samples.get(i).answered)))
+                .min(Comparator.comparingDouble(
+                        i -> (double) (samples.get(i + 1).answered - samples.get(i - 1).answered)
+                                / (now - samples.get(i).answered)))
                 .orElseThrow();
     }
 

@@ -11,7 +11,24 @@ import java.util.Objects;
 /** The files of the page. They are the same for every user, and get all names as JSON. */
 final class Page {
 
-    static final List<String> FILES = List.of("choices.js","codes-zh.js","copies.js","deployments.js","dom.js","events.js","findings.js","icon.svg","news.js","page.css","page.js","parts.js","picture.js","servers.js","words-en.js","words-zh.js","words.js");
+    static final List<String> FILES = List.of(
+            "choices.js",
+            "codes-zh.js",
+            "copies.js",
+            "deployments.js",
+            "dom.js",
+            "events.js",
+            "findings.js",
+            "icon.svg",
+            "news.js",
+            "page.css",
+            "page.js",
+            "parts.js",
+            "picture.js",
+            "servers.js",
+            "words-en.js",
+            "words-zh.js",
+            "words.js");
 
     private static final Map<String, String> TYPES =
             Map.of("html", "text/html", "css", "text/css", "js", "text/javascript", "svg", "image/svg+xml");

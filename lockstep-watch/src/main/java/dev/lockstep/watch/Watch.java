@@ -54,8 +54,8 @@ public final class Watch implements AutoCloseable {
     private final Board board;
     private final WebServer server;
     private final Observatory observatory;
-    private final ScheduledThreadPoolExecutor thread = new ScheduledThreadPoolExecutor(
-            1, Threads.named("lockstep-watch"), new ThreadPoolExecutor.DiscardPolicy());
+    private final ScheduledThreadPoolExecutor thread =
+            new ScheduledThreadPoolExecutor(1, Threads.named("lockstep-watch"), new ThreadPoolExecutor.DiscardPolicy());
     private final ExecutorService askers = Executors.newCachedThreadPool(Threads.named("lockstep-asker"));
 
     private final Map<FollowedDeployment, Examiner> deployments = new LinkedHashMap<>();
@@ -129,7 +129,9 @@ public final class Watch implements AutoCloseable {
 
     private void turn() {
         long now = clock.millis();
-        deployments.keySet().forEach(each -> each.look(each.observation.watcher().seen(), now));
+        deployments
+                .keySet()
+                .forEach(each -> each.look(each.observation.watcher().seen(), now));
         int servers = servers();
         deployments.values().forEach(examiner -> examiner.duty(servers, now));
         copies.forEach(copy -> copy.duty(askers, clock));
@@ -145,7 +147,9 @@ public final class Watch implements AutoCloseable {
     }
 
     private int servers() {
-        return deployments.keySet().stream().mapToInt(FollowedDeployment::servers).sum();
+        return deployments.keySet().stream()
+                .mapToInt(FollowedDeployment::servers)
+                .sum();
     }
 
     private void beginToAwaitWrites() {
@@ -191,7 +195,12 @@ public final class Watch implements AutoCloseable {
                 now));
         for (FollowedCopy copy : copies) {
             CopyView view = copy.view();
-            tell(view.name(), view.findings(), 0, () -> Stored.of(History.Saved.EMPTY, view.findings(), List.of()), now);
+            tell(
+                    view.name(),
+                    view.findings(),
+                    0,
+                    () -> Stored.of(History.Saved.EMPTY, view.findings(), List.of()),
+                    now);
         }
     }
 

@@ -1,5 +1,7 @@
 package dev.lockstep.watch;
 
+import static java.util.Map.entry;
+
 import dev.lockstep.watch.WatchState.CopyView;
 import dev.lockstep.watch.WatchState.DeploymentState;
 import dev.lockstep.watch.WatchState.NodeState;
@@ -9,10 +11,29 @@ import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Tags;
 import java.util.List;
+import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
 /** One state as meters. What the client or {@code sync} measures too has their name here. docs/watch.md lists them. */
 final class WatchMeters {
+
+    private static final Map<String, String> HELP = Map.ofEntries(
+            entry("health", "The worst finding: 0 for none, 1 for a warning, 2 for an error"),
+            entry("finding", "1 for each thing that is wrong"),
+            entry("failovers", "Changes of a primary"),
+            entry("full.copies", "Full copies that replicas began"),
+            entry("last.outage.seconds", "How long the last outage kept writes away"),
+            entry("primary.up", "1 if the shard has a primary that answers"),
+            entry("server.up", "1 if the data node answers"),
+            entry("server.primary", "1 if the data node answers as a primary"),
+            entry("sentinel.up", "1 if the sentinel answers"),
+            entry("replica.lag.bytes", "How much of its primary's stream the replica lacks"),
+            entry("replica.lag.seconds", "For how long, at least, the replica has lacked a write"),
+            entry("sync.up", "1 if the copy answers"),
+            entry("sync.lag.bytes", "How much of the source's stream the target lacks"),
+            entry("sync.lag.seconds", "How long the oldest pending write has waited in the copy"),
+            entry("verify.different", "Keys that differed in the copy's last comparison"),
+            entry("alarms.failed", "Alarms that a receiver did not take"));
 
     private final MeterRegistry registry;
 
@@ -60,7 +81,12 @@ final class WatchMeters {
         if (state != null && copy.reached()) {
             gauge("sync.lag.bytes", tags, state.lagBytes());
             seconds("sync.lag.seconds", tags, state.lagMillis());
-            gauge("verify.different", tags, state.comparison() == null ? null : (Long) state.comparison().different());
+            gauge(
+                    "verify.different",
+                    tags,
+                    state.comparison() == null
+                            ? null
+                            : (Long) state.comparison().different());
         }
     }
 
@@ -72,7 +98,11 @@ final class WatchMeters {
     }
 
     private void counter(String name, Tags tags, long count) {
-        Counter.builder("lockstep." + name).tags(tags).register(registry).increment((double) count);
+        Counter.builder("lockstep." + name)
+                .description(HELP.get(name))
+                .tags(tags)
+                .register(registry)
+                .increment((double) count);
     }
 
     private void flag(String name, Tags tags, boolean value) {
@@ -86,7 +116,10 @@ final class WatchMeters {
     /** An unknown value has no meter. */
     private void gauge(String name, Tags tags, @Nullable Number value) {
         if (value != null) {
-            Gauge.builder("lockstep." + name, () -> value).tags(tags).register(registry);
+            Gauge.builder("lockstep." + name, () -> value)
+                    .description(HELP.get(name))
+                    .tags(tags)
+                    .register(registry);
         }
     }
 }

@@ -39,7 +39,8 @@ final class WebServer implements AutoCloseable {
     private static final int MOST_REQUESTS = 100;
 
     static {
-        // The JDK's server has no other way to set these. Without them, a client that stalls would keep its thread for ever.
+        // The JDK's server has no other way to set these. Without them, a client that stalls would keep its thread for
+        // ever.
         System.getProperties().putIfAbsent("sun.net.httpserver.maxReqTime", "10");
         System.getProperties().putIfAbsent("sun.net.httpserver.maxRspTime", "60");
         System.getProperties().putIfAbsent("sun.net.httpserver.nodelay", "true");

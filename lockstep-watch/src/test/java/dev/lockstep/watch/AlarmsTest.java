@@ -34,12 +34,28 @@ class AlarmsTest {
     void aFindingRaisesOneAlarmHoweverItsFiguresChange() {
         List<Issue> first = lastingLag();
         List<Issue> later = rules.answered(behind(99_000), first, 60_000);
-        assertThat(Alarm.between("x", List.of(), first, Severity.WARN, 0)).extracting(Alarm::status).containsExactly("firing");
+        assertThat(Alarm.between("x", List.of(), first, Severity.WARN, 0))
+                .extracting(Alarm::status)
+                .containsExactly("firing");
         assertThat(Alarm.between("x", List.of(), first, Severity.ERROR, 0)).isEmpty();
         assertThat(Alarm.between("x", first, later, Severity.WARN, 0)).isEmpty();
         assertThat(later.get(0).since()).isEqualTo(first.get(0).since());
         List<Issue> mended = rules.answered(behind(0), later, 61_000);
-        assertThat(Alarm.between("x", later, mended, Severity.WARN, 0)).extracting(Alarm::status).containsExactly("resolved");
+        assertThat(Alarm.between("x", later, mended, Severity.WARN, 0))
+                .extracting(Alarm::status)
+                .containsExactly("resolved");
+    }
+
+    @Test
+    void aWarningThatBecomesAnErrorIsNotResolved() {
+        Issue warning = lastingLag().get(0);
+        Issue error = new Issue(warning.code(), "error", warning.where(), null, null, "", "", "", warning.since());
+        assertThat(Alarm.between("x", List.of(warning), List.of(error), Severity.WARN, 0))
+                .extracting(Alarm::status)
+                .containsExactly("firing");
+        assertThat(Alarm.between("x", List.of(error), List.of(warning), Severity.ERROR, 0))
+                .extracting(Alarm::status)
+                .containsExactly("resolved");
     }
 
     @Test
@@ -51,21 +67,26 @@ class AlarmsTest {
 
     @Test
     void anAddressIsCalledAgainOnlyIfThatMayHelp() throws IOException, InterruptedException {
-        Alarm alarm = Alarm.between("x", List.of(), lastingLag(), Severity.WARN, 0).get(0);
+        Alarm alarm =
+                Alarm.between("x", List.of(), lastingLag(), Severity.WARN, 0).get(0);
         Queue<Integer> statuses = new ConcurrentLinkedQueue<>(List.of(503, 204, 404));
         List<Alarm> received = new CopyOnWriteArrayList<>();
         HttpServer server = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
         server.createContext("/", exchange -> {
-            received.add(Json.MAPPER.readValue(new String(exchange.getRequestBody().readAllBytes(), UTF_8), Alarm.class));
+            received.add(
+                    Json.MAPPER.readValue(new String(exchange.getRequestBody().readAllBytes(), UTF_8), Alarm.class));
             exchange.sendResponseHeaders(statuses.remove(), -1);
             exchange.close();
         });
         server.start();
         try {
-            var address = new AlarmReceiver.Address(URI.create("http://127.0.0.1:" + server.getAddress().getPort() + "/secret"));
+            var address = new AlarmReceiver.Address(
+                    URI.create("http://127.0.0.1:" + server.getAddress().getPort() + "/secret"));
             address.deliver(alarm);
             assertThat(received).containsExactly(alarm, alarm);
-            assertThatThrownBy(() -> address.deliver(alarm)).hasMessageContaining("status 404").hasMessageNotContaining("secret");
+            assertThatThrownBy(() -> address.deliver(alarm))
+                    .hasMessageContaining("status 404")
+                    .hasMessageNotContaining("secret");
             assertThat(received).hasSize(3);
         } finally {
             server.stop(0);

@@ -27,14 +27,17 @@ class OutageCampaignIT {
     @Test
     void eachFailoverIsShown(@TempDir Path folder) {
         int rounds = Integer.getInteger("lockstep.failovers");
-        System.out.println("| Deployment | Fault | Writer's outage, ms | Shown minus that | Shown after the first write, ms |");
+        System.out.println(
+                "| Deployment | Fault | Writer's outage, ms | Shown minus that | Shown after the first write, ms |");
         for (int round = 0; round < rounds; round++) {
             failOver(round % 2 == 1, round / 2 % 2 == 1, folder.resolve("round-" + round));
         }
     }
 
     private static void failOver(boolean cluster, boolean freeze, Path folder) {
-        try (LocalDeployment servers = (cluster ? LocalRedis.cluster() : LocalRedis.sentinel()).replicas(1).start();
+        try (LocalDeployment servers = (cluster ? LocalRedis.cluster() : LocalRedis.sentinel())
+                        .replicas(1)
+                        .start();
                 Watching watch = new Watching(folder, all -> all.deployment("shop", Deployment.parse(servers.uri())))) {
             watch.untilWhole(cluster ? 3 : 1);
             LocalServer former = cluster ? servers.primary(3300) : servers.primary(); // the slot of the key b

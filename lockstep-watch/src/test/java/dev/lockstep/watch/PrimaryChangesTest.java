@@ -107,7 +107,8 @@ class PrimaryChangesTest {
     }
 
     private static Node node(NodeAddress address, String id, String parent, long cut, boolean answers) {
-        var info = new ReplicationInfo(Role.PRIMARY, new Position(id, 0), parent, cut, true, null, true, -1, false, 0, List.of());
+        var info = new ReplicationInfo(
+                Role.PRIMARY, new Position(id, 0), parent, cut, true, null, true, -1, false, 0, List.of());
         return new Node(address, address.host(), info, answers, null, null, true);
     }
 

@@ -40,7 +40,8 @@ class WatchIT {
                 watch.untilWhole(2);
                 replica.kill();
                 DeploymentState state = watch.untilDeployment(now -> now.findings().stream()
-                                .anyMatch(issue -> issue.code().equals("replica-down") && address.equals(issue.server()))
+                                .anyMatch(
+                                        issue -> issue.code().equals("replica-down") && address.equals(issue.server()))
                         && !now.events().isEmpty());
                 assertThat(state.health()).isNotEqualTo("ok");
                 assertThat(watch.get("metrics"))
@@ -49,14 +50,19 @@ class WatchIT {
             }
             try (Watching watch = new Watching(folder.resolve("history"), settings)) {
                 assertThat(watch.untilDeployment(DeploymentState::examined).events())
-                        .anyMatch(event -> event.kind().equals("no-answer") && event.server().equals(address));
+                        .anyMatch(event -> event.kind().equals("no-answer")
+                                && event.server().equals(address));
                 assertThat(watch.get("api/v1/history?range=5m&deployment=" + URLEncoder.encode(MARKUP, UTF_8)))
                         .contains("\"replica\"", "\"no-answer\"", "\"primary\"");
                 replica.restart();
-                await().atMost(Watching.PATIENCE).until(() -> statuses(calls, address).contains("resolved"));
+                await().atMost(Watching.PATIENCE)
+                        .until(() -> statuses(calls, address).contains("resolved"));
             }
             assertThat(statuses(calls, address)).containsExactly("firing", "resolved");
-            assertThat(folder.resolve("lines")).content(UTF_8).contains("<b>\"shop\"</b> $(touch hit)");
+            assertThat(folder.resolve("lines"))
+                    .content(UTF_8)
+                    .contains("<b>\"shop\"</b> $(touch hit)")
+                    .doesNotContain("no-primary");
             assertThat(folder.resolve("hit")).doesNotExist();
         }
     }
@@ -108,7 +114,8 @@ class WatchIT {
                 server.restart();
                 watch.untilDeployment(now -> !codes(now.findings()).contains("no-primary"));
                 server.restartEmpty();
-                watch.untilDeployment(now -> now.events().stream().anyMatch(event -> event.kind().equals("new-history")));
+                watch.untilDeployment(now ->
+                        now.events().stream().anyMatch(event -> event.kind().equals("new-history")));
             }
         }
     }

@@ -20,7 +20,9 @@ class WebServerTest {
     @Test
     void otherMachinesNeedAGoodToken() {
         assertThatThrownBy(() -> Access.of(":9640", null)).hasMessageContaining("needs a token");
-        assertThatThrownBy(() -> Access.of("9640", "secret")).hasMessageContaining("6 characters").hasMessageNotContaining("secret");
+        assertThatThrownBy(() -> Access.of("9640", "secret"))
+                .hasMessageContaining("6 characters")
+                .hasMessageNotContaining("secret");
         assertThatThrownBy(() -> Access.of("70000", null)).hasMessageContaining("no address");
     }
 
@@ -39,7 +41,9 @@ class WebServerTest {
     @Test
     void withoutATokenOnlyTheNamesOfThisMachineAreServed() throws IOException {
         try (WebServer server = start(null)) {
-            assertThat(ask(server, "GET /?lang=zh", "Host: localhost:1")).startsWith("HTTP/1.1 200").contains("default-src 'self'");
+            assertThat(ask(server, "GET /?lang=zh", "Host: localhost:1"))
+                    .startsWith("HTTP/1.1 200")
+                    .contains("default-src 'self'");
             assertThat(ask(server, "GET /", "Host: localhost.example")).startsWith("HTTP/1.1 403");
             assertThat(ask(server, "POST /", "Host: localhost")).startsWith("HTTP/1.1 405");
             assertThat(ask(server, "GET /../Page.class", "Host: localhost")).startsWith("HTTP/1.1 404");
@@ -48,8 +52,11 @@ class WebServerTest {
 
     @Test
     void everyFileOfThePageIsServed() throws URISyntaxException {
-        String[] files = Path.of(Page.class.getResource("page").toURI()).toFile().list();
-        assertThat(files).filteredOn(file -> !file.equals("index.html")).containsExactlyInAnyOrderElementsOf(Page.FILES);
+        String[] files =
+                Path.of(Page.class.getResource("page").toURI()).toFile().list();
+        assertThat(files)
+                .filteredOn(file -> !file.equals("index.html"))
+                .containsExactlyInAnyOrderElementsOf(Page.FILES);
     }
 
     private static WebServer start(String token) {
@@ -60,7 +67,8 @@ class WebServerTest {
 
     private static String ask(WebServer server, String request, String header) throws IOException {
         try (Socket socket = new Socket(server.uri().getHost(), server.uri().getPort())) {
-            socket.getOutputStream().write((request + " HTTP/1.1\r\n" + header + "\r\nConnection: close\r\n\r\n").getBytes(UTF_8));
+            socket.getOutputStream()
+                    .write((request + " HTTP/1.1\r\n" + header + "\r\nConnection: close\r\n\r\n").getBytes(UTF_8));
             return new String(socket.getInputStream().readAllBytes(), UTF_8);
         }
     }

@@ -35,7 +35,11 @@ class FacadeTest {
         eventLoop.start();
         try (NetworkThreads threads = NetworkThreads.start(2);
                 Facade<String, String> facade = Facade.over(
-                        dispatcher, StringCodec.UTF8, Duration.ofSeconds(1), ClientOptions.create(), threads.resources())) {
+                        dispatcher,
+                        StringCodec.UTF8,
+                        Duration.ofSeconds(1),
+                        ClientOptions.create(),
+                        threads.resources())) {
             for (int round = 0; round < 300; round++) {
                 facade.async().multi();
                 for (int commands = 0; facade.isMulti() && commands < 2_000; commands++) {
