@@ -35,7 +35,7 @@ final class Keyspace {
     }
 
     private void add(String name, Key.Type type, int writer) {
-        String spread = spread(name, (writer + keys.size()) % PARTS);
+        String spread = spread(name, (writer + keys.size() % PER_WRITER) % PARTS);
         keys.add(new Key(keys.size(), spread, type, writer, SlotHash.getSlot(spread)));
     }
 

@@ -69,6 +69,17 @@ class WorkloadTest {
     }
 
     @Test
+    void givesEachShardACounterAndListsWhoseWritesAreConfirmed() {
+        for (String kind : List.of(":counter", ":durable", ":one")) {
+            assertThat(keyspace.keys())
+                    .filteredOn(key -> key.name().contains(kind))
+                    .extracting(key -> key.slot() * 3 / Placement.SLOTS)
+                    .as(kind)
+                    .contains(0, 1, 2);
+        }
+    }
+
+    @Test
     void spreadsRegistersAndListsOverAllShardsOfACluster() {
         for (String client : List.of("Lockstep", "Plain Lettuce")) {
             Map<Integer, Map<Key.Type, Long>> spread = new Keyspace(client, crew.writers())
