@@ -90,10 +90,22 @@ final class CacheChecker {
                         read.returned(),
                         "Row " + read.row() + ": a read from " + EvidenceText.at(read.invoked()) + " to "
                                 + EvidenceText.at(read.returned()) + " got " + read.seen() + "; " + missed.made() + " "
-                                + since(missed)));
+                                + since(missed) + background(read)));
             }
         }
         return finding(Disagreement.OLD_READ, history.reads().size(), found);
+    }
+
+    /** What tells a value that was kept from one that was passed on, and from a notification that was repeated late. */
+    private String background(Read read) {
+        String origin = read.origin().isEmpty() ? "" : "; " + read.reader() + " read it, and " + read.origin();
+        return origin
+                + lapses.stream()
+                        .map(Lapse::to)
+                        .filter(to -> to < read.invoked())
+                        .max(Comparator.naturalOrder())
+                        .map(to -> "; what the last failover lost was due again at " + EvidenceText.at(to))
+                        .orElse("");
     }
 
     private String since(Commit commit) {

@@ -25,8 +25,11 @@ record CacheHistory(
      * What a reader got for a row.
      *
      * @param fromReplica whether this very call loaded it from a replica of the database
+     * @param reader the name of its thread
+     * @param origin the load that gave the value, in words; empty if unknown
      */
-    record Read(int row, RowVersion seen, long invoked, long returned, boolean fromReplica) {}
+    record Read(
+            int row, RowVersion seen, long invoked, long returned, boolean fromReplica, String reader, String origin) {}
 
     /**
      * A new version of one row.

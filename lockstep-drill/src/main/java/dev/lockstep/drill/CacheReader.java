@@ -6,6 +6,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /** Reads rows through a cache, and records the results. Used by one thread. */
 final class CacheReader implements CacheRun.Member {
@@ -31,11 +32,11 @@ final class CacheReader implements CacheRun.Member {
         try {
             if (rows.size() == 1) {
                 String value = caching.get(rows.get(0));
-                keep(rows.get(0), RowVersion.parse(value), invoked, clock.getAsLong(), replica);
+                keep(rows.get(0), value, invoked, clock.getAsLong(), replica);
             } else {
                 Map<Integer, String> values = caching.getAll(rows);
                 long returned = clock.getAsLong();
-                rows.forEach(row -> keep(row, RowVersion.parse(values.get(row)), invoked, returned, replica));
+                rows.forEach(row -> keep(row, values.get(row), invoked, returned, replica));
             }
             tally.reads().add(rows.size());
             tally.calls().increment();
@@ -45,8 +46,11 @@ final class CacheReader implements CacheRun.Member {
         }
     }
 
-    private void keep(int row, RowVersion seen, long invoked, long returned, Map<Integer, RowVersion> replica) {
-        reads.add(new Read(row, seen, invoked, returned, seen.equals(replica.get(row))));
+    private void keep(int row, @Nullable String value, long invoked, long returned, Map<Integer, RowVersion> replica) {
+        RowVersion seen = RowVersion.parse(value);
+        String reader = Thread.currentThread().getName();
+        reads.add(new Read(
+                row, seen, invoked, returned, seen.equals(replica.get(row)), reader, ItemLoader.origin(value)));
     }
 
     /** Read this only after the reader's thread has ended. */

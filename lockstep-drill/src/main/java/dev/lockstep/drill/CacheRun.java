@@ -62,6 +62,9 @@ final class CacheRun implements AutoCloseable {
     private final List<HikariDataSource> pools = new ArrayList<>();
     private final List<Semaphore> hurries = new ArrayList<>();
     private @Nullable String stuck;
+    /** The clock counts only from then on. */
+    private volatile boolean started;
+
     private volatile boolean stopped;
     private long callsBefore;
     private long failedBefore;
@@ -76,7 +79,7 @@ final class CacheRun implements AutoCloseable {
 
     /** Connects the processes and warms each one up, because in production a JVM is seldom new and a cache seldom empty. */
     void connect(String redis, long seed) throws Exception {
-        ItemLoader loader = new ItemLoader(items, new DatabaseWorkload(seed, 0));
+        ItemLoader loader = new ItemLoader(items, new DatabaseWorkload(seed, 0), () -> started ? clock.getAsLong() : 0);
         for (int process = 0; process < DatabaseWorkload.PROCESSES; process++) {
             HikariDataSource pool = DataSources.limited(database.url());
             pools.add(pool);
@@ -136,7 +139,7 @@ final class CacheRun implements AutoCloseable {
                         // The drill is over.
                     }
                 },
-                "drill-" + subject.prefix() + "-" + threads.size());
+                "drill-" + subject.prefix() + "-process" + processes.size() + "-" + threads.size());
         thread.setDaemon(true);
         return thread;
     }
@@ -153,6 +156,7 @@ final class CacheRun implements AutoCloseable {
     }
 
     void start() {
+        started = true;
         threads.forEach(Thread::start);
     }
 

@@ -35,6 +35,9 @@ public record DatabaseResult(
     /** Each fault of the database fails calls in many ways; the report has them all. */
     private static final int FAILURES_SHOWN = 3;
 
+    /** For each kind of disagreement. A log often outlives the report. */
+    private static final int EVIDENCE_SHOWN = 5;
+
     static final String FROM_REPLICA = "  from a replica of the database";
     static final String BACK = "writers back later than without a cache";
 
@@ -192,6 +195,11 @@ public record DatabaseResult(
                             .append(": ")
                             .append(reason)
                             .append('\n'));
+            if (!cache.isControl()) {
+                cache.findings().stream()
+                        .flatMap(finding -> finding.found().stream().limit(EVIDENCE_SHOWN))
+                        .forEach(found -> text.append("    " + found.evidence() + "\n"));
+            }
             failures(cache.figures().failures()).stream()
                     .limit(FAILURES_SHOWN)
                     .forEach(line -> text.append("  ")

@@ -6,22 +6,32 @@ import java.sql.SQLException;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Loads rows, some of them slowly, and remembers for each thread what a replica has answered.
  *
  * <p>A caller whose own load went to a replica would get the same old value without a cache. Any other caller can get that value
- * only because the cache has kept it.
+ * only because the cache has kept it, or has passed it on. So that an old read can be explained, each value names its load.
  */
 final class ItemLoader implements Loader<Integer, String> {
     private static final ThreadLocal<Map<Integer, RowVersion>> FROM_REPLICA = ThreadLocal.withInitial(HashMap::new);
 
     private final Items items;
     private final DatabaseWorkload workload;
+    private final LongSupplier clock;
 
-    ItemLoader(Items items, DatabaseWorkload workload) {
+    ItemLoader(Items items, DatabaseWorkload workload, LongSupplier clock) {
         this.items = items;
         this.workload = workload;
+        this.clock = clock;
+    }
+
+    /** Who loaded a value, when, and from which kind of server; empty if the value does not say. */
+    static String origin(@Nullable String value) {
+        int space = value == null ? -1 : value.indexOf(' ');
+        return value == null || space < 0 ? "" : value.substring(space + 1);
     }
 
     /** Call this before a read. After the read, the map has the rows that replicas returned to this thread. */
@@ -33,11 +43,14 @@ final class ItemLoader implements Loader<Integer, String> {
 
     @Override
     public String load(Connection database, Integer row) throws SQLException, InterruptedException {
+        long began = clock.getAsLong();
         Items.Answer answer = items.load(database, row);
         if (answer.fromReplica()) {
             FROM_REPLICA.get().put(row, answer.version());
         }
         TimeUnit.MILLISECONDS.sleep(workload.loadMillis());
-        return answer.version().text();
+        return answer.version().text() + " " + Thread.currentThread().getName() + " loaded it from "
+                + (answer.fromReplica() ? "a replica" : "the primary") + " between " + EvidenceText.at(began) + " and "
+                + EvidenceText.at(clock.getAsLong());
     }
 }

@@ -16,8 +16,9 @@ record RowVersion(long number, long writer) {
     /** Nothing at all, or a text that no row has ever had. */
     static final RowVersion NONE = new RowVersion(-1, -1);
 
+    /** Ignores what follows a space: the {@linkplain ItemLoader#origin origin} of the value. */
     static RowVersion parse(@Nullable String text) {
-        String[] parts = text == null ? new String[0] : text.split("/", -1);
+        String[] parts = text == null ? new String[0] : text.split(" ", 2)[0].split("/", -1);
         try {
             return parts.length == 2 ? new RowVersion(Long.parseLong(parts[0]), Long.parseLong(parts[1])) : NONE;
         } catch (NumberFormatException e) {

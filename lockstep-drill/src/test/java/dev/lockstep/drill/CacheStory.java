@@ -29,12 +29,19 @@ final class CacheStory {
     }
 
     CacheStory read(RowVersion seen, long from, long to) {
-        reads.add(new Read(0, seen, nanos(from), nanos(to), false));
+        reads.add(new Read(0, seen, nanos(from), nanos(to), false, "", ""));
+        return this;
+    }
+
+    /** A read of a value as the loader gives it. */
+    CacheStory read(String reader, String value, long from, long to) {
+        reads.add(
+                new Read(0, RowVersion.parse(value), nanos(from), nanos(to), false, reader, ItemLoader.origin(value)));
         return this;
     }
 
     CacheStory loadFromReplica(long number, long from, long to) {
-        reads.add(new Read(0, version(number), nanos(from), nanos(to), true));
+        reads.add(new Read(0, version(number), nanos(from), nanos(to), true, "", ""));
         return this;
     }
 

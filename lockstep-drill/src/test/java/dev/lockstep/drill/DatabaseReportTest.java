@@ -58,6 +58,27 @@ class DatabaseReportTest {
     }
 
     @Test
+    void theTextExplainsTheFirstOldReadsOfLockstepsCaches() {
+        CacheStory story = new CacheStory().quietRows().commit(2, 40, 45, 45);
+        for (long at = 6_000; at < 6_010; at++) {
+            story.read("ann", "1/0 bob loaded it from a replica", at, at + 1);
+        }
+        List<CacheResult> caches = CachedSubject.all().stream()
+                .map(subject -> cache(subject, story, List.of()))
+                .toList();
+        DatabaseDrillSettings settings = DatabaseDrillSettings.random(SENTINEL, 7);
+        String text =
+                new DatabaseResult(settings, 10 * SECOND, List.of(), List.of(), 1, List.of(), List.of(), caches).text();
+
+        assertThat(text.lines().filter(line -> line.startsWith("    Row 0"))).hasSize(10);
+        assertThat(text)
+                .contains(
+                        "    Row 0: a read from 6.000 s to 6.001 s got version 1 of transaction 0; version 2 of transaction 2"
+                                + " had been committed at 0.045 s; ann read it, and bob loaded it from a replica\n",
+                        "; what the last failover lost was due again at 5.000 s\n");
+    }
+
+    @Test
     void isOnePageThatNeedsNothingElse() {
         String page = DatabaseReport.html(madeUp());
 
