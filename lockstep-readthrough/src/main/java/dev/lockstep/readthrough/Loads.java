@@ -15,7 +15,7 @@ import javax.sql.DataSource;
 
 /**
  * Loads values over connections of the application's pool. In this process one load of a key is under way at a time; a caller
- * gets one that began after its read, and so is not older.
+ * gets one that began after its read, and so is not older. That is true only of the primary's answers, so no other is shared.
  */
 final class Loads<K, V> {
 
@@ -53,7 +53,7 @@ final class Loads<K, V> {
         this.clock = clock;
     }
 
-    /** Loads a key, or shares a load of it that began after this time. */
+    /** Loads a key, or shares a load of it that began after this time and that the primary answered. */
     Loaded<String> load(K key, long after) {
         while (true) {
             Running mine = new Running(clock.getAsLong(), new CompletableFuture<>());
@@ -66,7 +66,9 @@ final class Loads<K, V> {
                 if (failure != null) {
                     throw failure(failure);
                 }
-                return other.result.join();
+                Loaded<String> shared = other.result.join();
+                // Not in turns: while replicas answer, each caller would wait for all before it.
+                return shared.mayBeKept() ? shared : loadNow(key, false);
             }
         }
     }

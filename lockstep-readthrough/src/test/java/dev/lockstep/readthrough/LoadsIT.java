@@ -2,14 +2,22 @@ package dev.lockstep.readthrough;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import com.zaxxer.hikari.HikariConfig;
 import com.zaxxer.hikari.HikariDataSource;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.time.Duration;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.FutureTask;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class LoadsIT {
 
@@ -47,6 +55,38 @@ class LoadsIT {
                 assertThat(after.getAutoCommit()).isFalse();
             }
         }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"true, =first", "false, =second"})
+    void aCallerGetsTheLoadOfAnotherOnlyIfThePrimaryAnsweredIt(boolean byPrimary, String expected) throws Exception {
+        DatabasePrimary primary = new DatabasePrimary(Database.H2, System::nanoTime, true);
+        String server;
+        try (Connection connection = pool.getConnection()) {
+            server = Sql.text(connection, "select " + Database.H2.server());
+        }
+        primary.isAt(byPrimary ? server : "another server");
+        CompletableFuture<String> first = new CompletableFuture<>();
+        AtomicInteger begun = new AtomicInteger();
+        Loads<Integer, String> loads = new Loads<>(
+                pool,
+                (connection, key) -> begun.incrementAndGet() == 1 ? first.get(1, TimeUnit.MINUTES) : "second",
+                CacheSpec.of(ValueCodec.text()),
+                new ConnectionChecks(() -> primary, System::nanoTime),
+                () -> 1);
+        FutureTask<String> loading = new FutureTask<>(() -> loads.load(1, 0).payload());
+        FutureTask<String> waiting = new FutureTask<>(() -> loads.load(1, 0).payload());
+        Thread waiter = new Thread(waiting);
+
+        new Thread(loading).start();
+        await().atMost(Duration.ofSeconds(30)).until(() -> begun.get() == 1);
+        waiter.start();
+        await().atMost(Duration.ofSeconds(30)).until(() -> waiter.getState() == Thread.State.WAITING);
+        primary.isAt(server);
+        first.complete("first");
+
+        assertThat(loading.get(1, TimeUnit.MINUTES)).isEqualTo("=first");
+        assertThat(waiting.get(1, TimeUnit.MINUTES)).isEqualTo(expected);
     }
 
     @Test
