@@ -182,7 +182,7 @@ final class DatabaseGate implements Gate, AutoCloseable {
     }
 
     /** Takes the row as a writer's connection read it. Returns that state: another read may precede the writer's locks. */
-    KnownGate heard(String text, long asked) throws DatabaseException {
+    KnownGate heard(long version, String text, long asked) throws DatabaseException {
         Map.Entry<String, GateState> known = parsed;
         if (!known.getKey().equals(text)) {
             known = Map.entry(text, parse(GateTable.unmarked(text)));
@@ -191,8 +191,8 @@ final class DatabaseGate implements Gate, AutoCloseable {
         synchronized (this) {
             KnownGate before = latest();
             long now = clock.getAsLong();
-            latest = before.after(known.getValue(), asked, now);
-            return before.after(known.getValue(), before.askedAt(), now);
+            latest = before.after(known.getValue(), version, asked, now);
+            return before.after(known.getValue(), version, before.askedAt(), now);
         }
     }
 
@@ -324,9 +324,9 @@ final class DatabaseGate implements Gate, AutoCloseable {
         GateRow row = table.read(own);
         primary.isAt(table.server());
         if (row.counts()) {
-            learn(parse(row.state()), asked, belief == null && table.isOld(own, row));
+            learn(parse(row.state()), row.version(), asked, belief == null && table.isOld(own, row));
         } else if (latest != null) {
-            heard(row.state(), asked);
+            heard(row.version(), row.state(), asked);
         }
         return row;
     }
@@ -340,14 +340,14 @@ final class DatabaseGate implements Gate, AutoCloseable {
     }
 
     /** @param old whether the row has been unchanged for longer than any process trusts a state */
-    private synchronized void learn(GateState state, long asked, boolean old) {
+    private synchronized void learn(GateState state, long version, long asked, boolean old) {
         KnownGate before = belief;
         long now = clock.getAsLong();
         KnownGate after = before == null
-                ? KnownGate.first(state, asked, old ? asked - KnownGate.LASTS : now)
-                : before.after(state, asked, now);
+                ? KnownGate.first(state, version, asked, old ? asked - KnownGate.LASTS : now)
+                : before.after(state, version, asked, now);
         belief = after;
-        latest = before == null ? after : latest().after(state, asked, now);
+        latest = before == null ? after : latest().after(state, version, asked, now);
     }
 
     private GateState decision(KnownGate known) {

@@ -13,10 +13,11 @@ import java.util.concurrent.TimeUnit;
  * <p>A process trusts a state for {@link #LASTS}, counted from before its query. So that long after any process got a reply, no
  * process trusts an older state.
  *
+ * @param version of the row that had this state
  * @param askedAt the time just before the query
- * @param since for each number, when this process first read it, or read a closed gate before it
+ * @param since for each number, when this process first read it, or read a closed gate directly before it
  */
-record KnownGate(GateState gate, long askedAt, Map<String, Long> since) {
+record KnownGate(GateState gate, long version, long askedAt, Map<String, Long> since) {
 
     /** Must be shorter than a failover. The process reads the gate again before this time ends. */
     static final long LASTS = Duration.ofSeconds(1).toNanos();
@@ -30,32 +31,34 @@ record KnownGate(GateState gate, long askedAt, Map<String, Long> since) {
      *
      * @param since when the reply came, or earlier if the gate is known to have been the same then
      */
-    static KnownGate first(GateState gate, long askedAt, long since) {
+    static KnownGate first(GateState gate, long version, long askedAt, long since) {
         Map<String, Long> known = new HashMap<>();
         gate.statements().forEach(statement -> known.put(statement.number(), since));
         gate.leases().forEach(lease -> known.put(lease.number(), since));
-        return new KnownGate(gate, askedAt, known);
+        return new KnownGate(gate, version, askedAt, known);
     }
 
     /** Takes another reply. Replies may overtake one another, so the one with the later query wins. */
-    KnownGate after(GateState now, long asked, long answeredAt) {
+    KnownGate after(GateState now, long nowVersion, long asked, long answeredAt) {
         if (asked - askedAt < 0) {
             return this;
         }
         if (now.equals(gate)) {
-            return new KnownGate(gate, asked, since);
+            return new KnownGate(gate, nowVersion, asked, since);
         }
+        // A state that this process has missed may have been open, and others may still trust it.
+        boolean missedNone = nowVersion == version + 1;
         Map<String, Long> known = new HashMap<>();
         for (int i = 0; i < now.statements().size(); i++) {
             String number = now.statements().get(i).number();
             Long before = since.get(number);
-            long time = before != null ? before : closedSince(now.range(i), answeredAt);
+            long time = before != null ? before : missedNone ? closedSince(now.range(i), answeredAt) : answeredAt;
             known.merge(number, time, (one, other) -> one - other > 0 ? one : other);
         }
         for (Lease lease : now.leases()) {
             known.put(lease.number(), since.getOrDefault(lease.number(), answeredAt));
         }
-        return new KnownGate(now, asked, known);
+        return new KnownGate(now, nowVersion, asked, known);
     }
 
     /**

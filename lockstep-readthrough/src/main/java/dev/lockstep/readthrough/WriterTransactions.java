@@ -23,6 +23,9 @@ final class WriterTransactions {
      */
     private record Known(String server, boolean mayRead) {}
 
+    /** An expression in SQL for what {@link #heard} takes. */
+    private static final String ROW = "concat(version, ' ', state)";
+
     private final DatabaseGate gate;
     private final Database database;
     private final LongSupplier clock;
@@ -43,8 +46,8 @@ final class WriterTransactions {
         budget = new LockBudget(gate::free);
         readsWithLocks = database == Database.POSTGRESQL;
         String from = " from " + database.table(gate.schema(), "lockstep_gate") + " where id = 1";
-        state = "select state" + from;
-        newestState = "'', case when " + Database.READ_COMMITTED + " then state end" + from;
+        state = "select " + ROW + from + " and state <> ''";
+        newestState = "'', case when " + Database.READ_COMMITTED + " then " + ROW + " end" + from;
         hasRights = database.server()
                 + ", (select 1 from pg_class c, pg_namespace n where n.oid = relnamespace and relname = 'lockstep_gate'"
                 + " and nspname = '" + gate.schema().replace("'", "''") + "'"
@@ -97,7 +100,7 @@ final class WriterTransactions {
         if (first) {
             connections.put(physical, new Known(held.server(), answer != null));
         }
-        return reads && answer != null ? gate.heard(answer, asked) : null;
+        return reads && answer != null ? heard(answer, asked) : null;
     }
 
     /** What the gate says now: by the cache's own connection, or by the writer's while that one is missing. */
@@ -115,8 +118,13 @@ final class WriterTransactions {
             if (text.isEmpty()) {
                 throw lost;
             }
-            return gate.heard(text, asked);
+            return heard(text, asked);
         }
+    }
+
+    private KnownGate heard(String row, long asked) throws DatabaseException {
+        int space = row.indexOf(' ');
+        return gate.heard(Long.parseLong(row.substring(0, space)), row.substring(space + 1), asked);
     }
 
     private String readWithin(Connection transaction) throws SQLException {

@@ -14,6 +14,7 @@ import dev.lockstep.topology.Topology;
 import java.util.BitSet;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 
@@ -73,6 +74,22 @@ class DatabaseGateIT {
             assertThat(gate.close(List.of(5)).gate()).as("is closed already").isEqualTo(closed.gate());
             await().until(() -> !gate.last().at(0).isClosed());
             assertThat(gate.fresh().since(0)).isEqualTo(closed.since(0));
+        }
+    }
+
+    /** Others opened the gate and closed it again while this process was cut off. Their readers may still trust the open one. */
+    @Test
+    void writersWaitAgainIfTheGateMayHaveBeenOpenMeanwhile() throws Exception {
+        AtomicLong clock = new AtomicLong();
+        try (DatabaseGate gate =
+                new DatabaseGate(pool, () -> redis, clock::get, () -> "n" + NUMBER.incrementAndGet())) {
+            String closed = gate.close(List.of(5)).gate().at(0).number();
+            clock.set(KnownGate.LASTS);
+            database.run("update lockstep_gate set version = version + 2, state = replace(state, ':" + closed
+                    + ":', ':again:')");
+
+            assertThat(gate.fresh().gate().at(0).number()).isEqualTo("again");
+            assertThat(gate.fresh().since(0)).isEqualTo(KnownGate.LASTS);
         }
     }
 

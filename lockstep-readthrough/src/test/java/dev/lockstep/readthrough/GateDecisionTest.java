@@ -19,7 +19,7 @@ class GateDecisionTest {
     private static final SlotRange UPPER = new SlotRange(8192, 16383);
 
     private static String decided(String gate, long now, SeenShard... sights) {
-        KnownGate belief = KnownGate.first(GateState.parse(gate), AT - 1, AT);
+        KnownGate belief = KnownGate.first(GateState.parse(gate), 1, AT - 1, AT);
         return GateDecision.of(belief, List.of(sights), now, "new").text();
     }
 

@@ -39,7 +39,7 @@ record Gates(Scope scope, Map<GateState, KnownGate> beliefs) {
                     .distinct()
                     .collect(
                             Collectors.toMap(number -> number, number -> Long.valueOf(number.replaceFirst(".*X", ""))));
-            return new KnownGate(any, 0, since);
+            return new KnownGate(any, 0, 0, since);
         });
     }
 

@@ -12,7 +12,7 @@ class KnownGateTest {
 
     @Test
     void endsBeforeSomebodyWhoWaitsForThat() {
-        KnownGate belief = KnownGate.first(ONE, 100, 150);
+        KnownGate belief = KnownGate.first(ONE, 1, 100, 150);
         assertThat(belief.holds(99 + KnownGate.LASTS)).isTrue();
         assertThat(belief.holds(100 + KnownGate.LASTS))
                 .as("counted from before it was asked for")
@@ -22,17 +22,18 @@ class KnownGateTest {
 
     @Test
     void remembersSinceWhenItKnowsEachNumber() {
-        KnownGate belief = KnownGate.first(ONE, 100, 150).after(OTHER, 200, 250).after(OTHER, 300, 350);
+        KnownGate belief =
+                KnownGate.first(ONE, 1, 100, 150).after(OTHER, 2, 200, 250).after(OTHER, 2, 300, 350);
         assertThat(belief.since(99)).isEqualTo(150);
         assertThat(belief.since(100)).isEqualTo(250);
-        assertThat(belief.after(ONE, 400, 450).after(OTHER, 500, 550).since(100))
+        assertThat(belief.after(ONE, 4, 400, 450).after(OTHER, 5, 500, 550).since(100))
                 .isEqualTo(550);
     }
 
     @Test
     void isNotSetBackByAnAnswerThatComesLate() {
-        KnownGate belief = KnownGate.first(OTHER, 200, 250);
-        assertThat(belief.after(ONE, 100, 300)).isSameAs(belief);
+        KnownGate belief = KnownGate.first(OTHER, 2, 200, 250);
+        assertThat(belief.after(ONE, 1, 100, 300)).isSameAs(belief);
     }
 
     @Test
@@ -40,13 +41,16 @@ class KnownGateTest {
         GateState closed = ONE.named(SlotRange.ALL, "", "c1");
         GateState open = closed.named(SlotRange.ALL, "B", "n2");
         KnownGate belief =
-                KnownGate.first(ONE, 100, 150).after(closed, 200, 250).after(open, 300, 350);
+                KnownGate.first(ONE, 1, 100, 150).after(closed, 2, 200, 250).after(open, 3, 300, 350);
         assertThat(belief.since(0)).isEqualTo(250);
+        assertThat(KnownGate.first(closed, 2, 200, 250).after(open, 4, 300, 350).since(0))
+                .as("it has missed a state")
+                .isEqualTo(350);
 
         GateState half = ONE.named(new SlotRange(0, 99), "", "c1");
-        assertThat(KnownGate.first(ONE, 100, 150)
-                        .after(half, 200, 250)
-                        .after(open, 300, 350)
+        assertThat(KnownGate.first(ONE, 1, 100, 150)
+                        .after(half, 2, 200, 250)
+                        .after(open, 3, 300, 350)
                         .since(0))
                 .as("some of its slots were open")
                 .isEqualTo(350);

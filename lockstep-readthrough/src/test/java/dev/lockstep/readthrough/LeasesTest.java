@@ -61,27 +61,27 @@ class LeasesTest {
     @Test
     void aNearCacheBeginsWhenEveryWriterKnows() {
         GateState gate = one.begun(GATE, 17, 30);
-        KnownGate belief = KnownGate.first(GATE, at(0), at(10)).after(gate, at(100), at(110));
+        KnownGate belief = KnownGate.first(GATE, 1, at(0), at(10)).after(gate, 2, at(100), at(110));
         assertThat(belief.allowsNear(17, LEASE, at(1139))).isFalse();
         assertThat(belief.allowsNear(17, LEASE, at(1140))).isTrue();
         assertThat(belief.allowsNear(17, LEASE + 1, at(9999))).isFalse();
         assertThat(belief.allowsNear(18, LEASE, at(9999))).isFalse();
 
-        KnownGate anew = belief.after(one.kept(one.begun(gate, 17, 31)), at(2000), at(2010));
+        KnownGate anew = belief.after(one.kept(one.begun(gate, 17, 31)), 3, at(2000), at(2010));
         assertThat(anew.allowsNear(17, LEASE, at(2011))).isFalse();
-        assertThat(KnownGate.first(gate, at(0), at(10)).allowsNear(17, LEASE, at(1040)))
+        assertThat(KnownGate.first(gate, 1, at(0), at(10)).allowsNear(17, LEASE, at(1040)))
                 .isTrue();
     }
 
     @Test
     void aWriterWaitsForTheLongestWhileSomebodyMayKnowAnother() {
         GateState gate = one.begun(GATE, 17, 30);
-        KnownGate belief = KnownGate.first(gate, at(0), at(10));
+        KnownGate belief = KnownGate.first(gate, 1, at(0), at(10));
         assertThat(belief.nearNanos(18, at(9999))).isZero();
         assertThat(belief.nearNanos(17, at(1009))).isEqualTo(LONGEST);
         assertThat(belief.nearNanos(17, at(1010))).isEqualTo(LEASE);
 
-        KnownGate taken = belief.after(one.ended(gate), at(2000), at(2010));
+        KnownGate taken = belief.after(one.ended(gate), 3, at(2000), at(2010));
         assertThat(taken.nearNanos(17, at(3009))).isEqualTo(LONGEST);
         assertThat(taken.nearNanos(17, at(3010))).isZero();
     }

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Test;
 /** What a driver does in the cases that it meets every day. {@link ProtocolIT} has all others. */
 class WritingTest {
 
-    private static final KnownGate BELIEF = KnownGate.first(GateState.parse("0:n1:aa 100:n2:bb"), 10, 20);
+    private static final KnownGate BELIEF = KnownGate.first(GateState.parse("0:n1:aa 100:n2:bb"), 1, 10, 20);
 
     private final Writing locked = Writing.of(Set.of(5, 105)).after();
 
@@ -29,7 +29,7 @@ class WritingTest {
         Writing half = locked.after(Map.of(5, "aa", 105, "cc"), BELIEF, true);
         assertThat(half.next()).isEqualTo(Step.DELETE);
         assertThat(half.slots()).containsExactly(105);
-        KnownGate changed = BELIEF.after(GateState.parse("0:n1:aa 100:n3:cc"), 30, 40);
+        KnownGate changed = BELIEF.after(GateState.parse("0:n1:aa 100:n3:cc"), 2, 30, 40);
         Writing done = half.after(Map.of(), changed, true);
         assertThat(done.next()).as("nothing older bears the new number").isEqualTo(Step.WAIT);
         assertThat(done.since()).isEqualTo(40);
@@ -41,7 +41,7 @@ class WritingTest {
         assertThat(tired.next()).isEqualTo(Step.CLOSE);
         assertThat(tired.slots()).containsExactly(105);
         GateState closed = GateDecision.away(BELIEF.gate(), tired.slots(), "n3");
-        assertThat(tired.after(BELIEF.after(closed, 30, 40)).next()).isEqualTo(Step.WAIT);
+        assertThat(tired.after(BELIEF.after(closed, 2, 30, 40)).next()).isEqualTo(Step.WAIT);
         assertThat(tired.after(BELIEF).next())
                 .as("somebody else has changed another slot")
                 .isEqualTo(Step.DELETE);
@@ -49,7 +49,7 @@ class WritingTest {
 
     @Test
     void needsNoRedisWhereTheGateIsClosed() {
-        assertThat(locked.after(Map.of(), KnownGate.first(GateState.NEW, 10, 20), true)
+        assertThat(locked.after(Map.of(), KnownGate.first(GateState.NEW, 1, 10, 20), true)
                         .next())
                 .isEqualTo(Step.WAIT);
     }
