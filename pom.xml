@@ -171,6 +171,11 @@
         <version>3.2.4</version>
       </dependency>
       <dependency>
+        <groupId>org.snakeyaml</groupId>
+        <artifactId>snakeyaml-engine</artifactId>
+        <version>3.0.1</version>
+      </dependency>
+      <dependency>
         <groupId>org.signal</groupId>
         <artifactId>embedded-redis</artifactId>
         <version>0.9.1</version>

@@ -47,5 +47,23 @@
       <fileMode>0644</fileMode>
       <directoryMode>0755</directoryMode>
     </fileSet>
+    <fileSet>
+      <directory>../deploy/systemd</directory>
+      <includes>
+        <include>*.service</include>
+      </includes>
+      <outputDirectory>lib/systemd/system</outputDirectory>
+      <fileMode>0644</fileMode>
+      <directoryMode>0755</directoryMode>
+    </fileSet>
+    <fileSet>
+      <directory>../deploy/systemd</directory>
+      <includes>
+        <include>*.yaml</include>
+      </includes>
+      <outputDirectory>share/doc/lockstep/examples</outputDirectory>
+      <fileMode>0644</fileMode>
+      <directoryMode>0755</directoryMode>
+    </fileSet>
   </fileSets>
 </assembly>

@@ -186,6 +186,10 @@ final class SyncCommand implements Callable<Integer> {
     private final ServiceOptions unattended = new ServiceOptions();
 
     @Mixin
+    @SuppressWarnings("UnusedVariable") // picocli acts on it by itself
+    private final ConfigOption config = new ConfigOption();
+
+    @Mixin
     private final CommonOptions common = new CommonOptions();
 
     @Override

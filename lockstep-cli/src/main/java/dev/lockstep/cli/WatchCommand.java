@@ -101,6 +101,10 @@ final class WatchCommand implements Callable<Integer> {
     private final TokenOption token = new TokenOption();
 
     @Mixin
+    @SuppressWarnings("UnusedVariable") // picocli acts on it by itself
+    private final ConfigOption config = new ConfigOption();
+
+    @Mixin
     private final CommonOptions common = new CommonOptions();
 
     @Override

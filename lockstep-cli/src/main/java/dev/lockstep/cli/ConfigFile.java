@@ -1,0 +1,102 @@
+package dev.lockstep.cli;
+
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import org.snakeyaml.engine.v2.api.LoadSettings;
+import org.snakeyaml.engine.v2.api.lowlevel.Compose;
+import org.snakeyaml.engine.v2.exceptions.Mark;
+import org.snakeyaml.engine.v2.exceptions.MarkedYamlEngineException;
+import org.snakeyaml.engine.v2.exceptions.YamlEngineException;
+import org.snakeyaml.engine.v2.nodes.MappingNode;
+import org.snakeyaml.engine.v2.nodes.Node;
+import org.snakeyaml.engine.v2.nodes.NodeTuple;
+import org.snakeyaml.engine.v2.nodes.ScalarNode;
+import org.snakeyaml.engine.v2.nodes.SequenceNode;
+
+/** A YAML file of keys, each with a value or a list. Values stay the text that was typed. No message quotes one, as it may be a secret. */
+final class ConfigFile {
+    private static final int LONGEST = 1 << 20;
+    private static final String QUOTE = "Put a value in 'quotes' if it has ': ' or ' #', ends with ':', or begins with a sign such as *";
+
+    /**
+     * One key of the file.
+     *
+     * @param where the file and the line, for messages
+     * @param key in lower case, with hyphens between words
+     */
+    record Entry(String where, String key, List<String> values) {}
+
+    private final Path file;
+
+    ConfigFile(Path file) {
+        this.file = file;
+    }
+
+    /** @throws IllegalArgumentException if the file cannot be read, or has another form */
+    List<Entry> read() {
+        Node root = parse().orElseThrow(
+                () -> new IllegalArgumentException(file + " is empty; expected lines such as 'listen: 9641'"));
+        if (!(root instanceof MappingNode mapping)) {
+            throw bad(root.getStartMark(), "expected lines such as 'listen: 9641', with a space after the colon");
+        }
+        List<Entry> entries = new ArrayList<>();
+        for (NodeTuple tuple : mapping.getValue()) {
+            Optional<Mark> at = tuple.getKeyNode().getStartMark();
+            if (!(tuple.getKeyNode() instanceof ScalarNode name) || !name.getValue().matches("[\\w-]+")) {
+                throw bad(at, "expected the name of an option before the colon");
+            }
+            String key = name.getValue().toLowerCase(Locale.ROOT).replace('_', '-').replaceFirst("^--", "");
+            List<Node> values = tuple.getValueNode() instanceof SequenceNode list
+                    ? list.getValue()
+                    : List.of(tuple.getValueNode());
+            entries.add(new Entry(where(at), key, values.stream().map(value -> text(key, value)).toList()));
+        }
+        return entries;
+    }
+
+    private String text(String key, Node value) {
+        if (!(value instanceof ScalarNode scalar)) {
+            throw bad(value.getStartMark(), key + " has a nested value; expected text, or a list of texts. " + QUOTE);
+        }
+        if (scalar.getValue().isEmpty() || (scalar.isPlain() && scalar.getValue().matches("~|null|Null|NULL"))) {
+            throw bad(value.getStartMark(), key + " has no value; give one, or remove the line");
+        }
+        return scalar.getValue();
+    }
+
+    private Optional<Node> parse() {
+        try (InputStream content = Files.newInputStream(file)) {
+            byte[] bytes = content.readNBytes(LONGEST + 1);
+            if (bytes.length > LONGEST) {
+                throw new IllegalArgumentException(file + " is longer than 1 MiB; expected a YAML file of options");
+            }
+            return new Compose(LoadSettings.builder().build()).composeInputStream(new ByteArrayInputStream(bytes));
+        } catch (MarkedYamlEngineException e) { // its message quotes the line
+            throw bad(e.getProblemMark(), "this is not one YAML document. Indent with spaces. " + QUOTE);
+        } catch (YamlEngineException e) {
+            throw new IllegalArgumentException(file + " is not text in UTF-8; save it as UTF-8", e);
+        } catch (IOException e) {
+            String why = e instanceof NoSuchFileException
+                    ? "there is no such file"
+                    : e instanceof AccessDeniedException ? "this process may not read it" : e.getMessage();
+            throw new IllegalArgumentException("--config " + file + " cannot be read: " + why, e);
+        }
+    }
+
+    private IllegalArgumentException bad(Optional<Mark> at, String why) {
+        return new IllegalArgumentException(where(at) + ": " + why);
+    }
+
+    private String where(Optional<Mark> at) {
+        return file + at.map(mark -> ", line " + (mark.getLine() + 1)).orElse("");
+    }
+}
