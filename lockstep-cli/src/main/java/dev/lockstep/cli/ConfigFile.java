@@ -25,7 +25,8 @@ import org.snakeyaml.engine.v2.nodes.SequenceNode;
 /** A YAML file of keys, each with a value or a list. Values stay the text that was typed. No message quotes one, as it may be a secret. */
 final class ConfigFile {
     private static final int LONGEST = 1 << 20;
-    private static final String QUOTE = "Put a value in 'quotes' if it has ': ' or ' #', ends with ':', or begins with a sign such as *";
+    private static final String QUOTE =
+            "Put a value in 'quotes' if it has ': ' or ' #', ends with ':', or begins with a sign such as *";
 
     /**
      * One key of the file.
@@ -44,21 +45,25 @@ final class ConfigFile {
     /** @throws IllegalArgumentException if the file cannot be read, or has another form */
     List<Entry> read() {
         Node root = parse().orElseThrow(
-                () -> new IllegalArgumentException(file + " is empty; expected lines such as 'listen: 9641'"));
+                        () -> new IllegalArgumentException(file + " is empty; expected lines such as 'listen: 9641'"));
         if (!(root instanceof MappingNode mapping)) {
             throw bad(root.getStartMark(), "expected lines such as 'listen: 9641', with a space after the colon");
         }
         List<Entry> entries = new ArrayList<>();
         for (NodeTuple tuple : mapping.getValue()) {
             Optional<Mark> at = tuple.getKeyNode().getStartMark();
-            if (!(tuple.getKeyNode() instanceof ScalarNode name) || !name.getValue().matches("[\\w-]+")) {
+            if (!(tuple.getKeyNode() instanceof ScalarNode name)
+                    || !name.getValue().matches("[\\w-]+")) {
                 throw bad(at, "expected the name of an option before the colon");
             }
-            String key = name.getValue().toLowerCase(Locale.ROOT).replace('_', '-').replaceFirst("^--", "");
-            List<Node> values = tuple.getValueNode() instanceof SequenceNode list
-                    ? list.getValue()
-                    : List.of(tuple.getValueNode());
-            entries.add(new Entry(where(at), key, values.stream().map(value -> text(key, value)).toList()));
+            String key =
+                    name.getValue().toLowerCase(Locale.ROOT).replace('_', '-').replaceFirst("^--", "");
+            List<Node> values =
+                    tuple.getValueNode() instanceof SequenceNode list ? list.getValue() : List.of(tuple.getValueNode());
+            entries.add(new Entry(
+                    where(at),
+                    key,
+                    values.stream().map(value -> text(key, value)).toList()));
         }
         return entries;
     }
@@ -67,7 +72,8 @@ final class ConfigFile {
         if (!(value instanceof ScalarNode scalar)) {
             throw bad(value.getStartMark(), key + " has a nested value; expected text, or a list of texts. " + QUOTE);
         }
-        if (scalar.getValue().isEmpty() || (scalar.isPlain() && scalar.getValue().matches("~|null|Null|NULL"))) {
+        if (scalar.getValue().isEmpty()
+                || (scalar.isPlain() && scalar.getValue().matches("~|null|Null|NULL"))) {
             throw bad(value.getStartMark(), key + " has no value; give one, or remove the line");
         }
         return scalar.getValue();

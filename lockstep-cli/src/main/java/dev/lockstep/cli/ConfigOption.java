@@ -30,7 +30,8 @@ final class ConfigOption {
     @Option(
             names = "--config",
             paramLabel = "FILE",
-            description = "A YAML file with these options as keys, such as 'listen: 9641'. The command line wins over it.",
+            description =
+                    "A YAML file with these options as keys, such as 'listen: 9641'. The command line wins over it.",
             parameterConsumer = Expansion.class,
             order = 50)
     @SuppressWarnings("UnusedVariable") // the consumer acts on it
@@ -99,9 +100,11 @@ final class ConfigOption {
             ArgSpec argument = keys.get(entry.key());
             if (argument == null) {
                 List<String> meant = Spelling.nearest(entry.key(), keys.keySet());
-                throw bad(entry, meant.isEmpty()
-                        ? "is no option. The keys are " + String.join(", ", keys.keySet())
-                        : "is no option. Did you mean " + String.join(" or ", meant) + "?");
+                throw bad(
+                        entry,
+                        meant.isEmpty()
+                                ? "is no option. The keys are " + String.join(", ", keys.keySet())
+                                : "is no option. Did you mean " + String.join(" or ", meant) + "?");
             }
             if (!seen.add(argument)) {
                 throw bad(entry, "is given twice; keep one" + (argument.isMultiValue() ? ", with a list [a, b]" : ""));

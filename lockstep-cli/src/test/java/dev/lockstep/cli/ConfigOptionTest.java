@@ -49,11 +49,17 @@ class ConfigOptionTest {
     @Test
     void theDeploymentsOfWatchHaveAKey() throws IOException {
         String file = file("deployments:\n  - a=redis://a\n  - redis://b\n");
-        assertThat(parse("watch", "--config=" + file, "--listen", "0").matchedPositional(0).stringValues())
+        assertThat(parse("watch", "--config=" + file, "--listen", "0")
+                        .matchedPositional(0)
+                        .stringValues())
                 .containsExactly("a=redis://a", "redis://b");
-        assertThat(parse("watch", "--config", file, "redis://c").matchedPositional(0).stringValues())
+        assertThat(parse("watch", "--config", file, "redis://c")
+                        .matchedPositional(0)
+                        .stringValues())
                 .containsExactly("redis://c");
-        assertThat(parse("watch", "redis://c", "--config", file).matchedPositional(0).stringValues())
+        assertThat(parse("watch", "redis://c", "--config", file)
+                        .matchedPositional(0)
+                        .stringValues())
                 .containsExactly("redis://c");
     }
 
@@ -62,7 +68,8 @@ class ConfigOptionTest {
     void aFileMayBeSavedInAnotherWay(String encoding) throws IOException {
         String text = "\uFEFF" + (PAIR + "\"Copy_Name\": \"é\"\n").replace("\n", "\r\n");
         Path file = Files.writeString(temp.resolve("b.yaml"), text, Charset.forName(encoding));
-        assertThat(values(parse("sync", "--config", file.toString()), "--copy-name")).containsExactly("é");
+        assertThat(values(parse("sync", "--config", file.toString()), "--copy-name"))
+                .containsExactly("é");
     }
 
     @ParameterizedTest
@@ -88,12 +95,17 @@ class ConfigOptionTest {
     void aFileThatIsMissingOrEmptyOrNotTheOnlyOneIsRefused() throws IOException {
         assertThat(Run.of("sync", "--config", temp + "/none").err()).contains("there is no such file");
         assertThat(Run.of("sync", "--config", file("# nothing\n")).err()).contains("is empty");
-        assertThat(Run.of("sync", "--config", file(PAIR), "--config", file(PAIR)).err()).contains("given twice");
+        assertThat(Run.of("sync", "--config", file(PAIR), "--config", file(PAIR))
+                        .err())
+                .contains("given twice");
     }
 
     @Test
     void theExamplesCanBeRead() {
-        assertThat(parse("sync", "--config", "../deploy/systemd/sync-example.yaml").matchedOptions()).isNotEmpty();
-        assertThat(parse("watch", "--config", "../deploy/systemd/watch.yaml").matchedPositionals()).isNotEmpty();
+        assertThat(parse("sync", "--config", "../deploy/systemd/sync-example.yaml")
+                        .matchedOptions())
+                .isNotEmpty();
+        assertThat(parse("watch", "--config", "../deploy/systemd/watch.yaml").matchedPositionals())
+                .isNotEmpty();
     }
 }

@@ -53,7 +53,8 @@ class ServicesIT {
     }
 
     private String address(String log, String logged) throws IOException {
-        await().atMost(BOUND).untilAsserted(() -> assertThat(folder.resolve(log)).content().contains(logged));
+        await().atMost(BOUND)
+                .untilAsserted(() -> assertThat(folder.resolve(log)).content().contains(logged));
         return Files.readString(folder.resolve(log)).replaceFirst("(?s).*?(http://[\\d.:]+).*", "$1");
     }
 
@@ -74,7 +75,9 @@ class ServicesIT {
     @Test
     void aCopyThatIsKilledContinuesAndWatchSeesIt() throws Exception {
         Installation installed = new Installation(Kind.DEB, folder);
-        try (LocalDeployment source = LocalRedis.standalone().config("repl-diskless-sync-delay", "0").start();
+        try (LocalDeployment source = LocalRedis.standalone()
+                        .config("repl-diskless-sync-delay", "0")
+                        .start();
                 LocalDeployment target = LocalRedis.standalone().start()) {
             source.primary().command("SET", "count", "1");
             String slow = "?connectTimeout=5000ms";
@@ -82,7 +85,9 @@ class ServicesIT {
             Files.writeString(folder.resolve("sync-standby.yaml"), config + 0);
             Process first = start(installed, SYNC, "first.log");
             String url = address("first.log", ": live");
-            Files.writeString(folder.resolve("sync-standby.yaml"), config + URI.create(url).getPort());
+            Files.writeString(
+                    folder.resolve("sync-standby.yaml"),
+                    config + URI.create(url).getPort());
             Files.writeString(
                     folder.resolve("watch.yaml"), "deployments: " + source.uri() + "\ncopy: " + url + "\nlisten: 0");
             start(installed, "lockstep-watch.service", "watch.log");
@@ -95,7 +100,8 @@ class ServicesIT {
             Process second = start(installed, SYNC, "second.log");
             awaitLive(watch);
             await().atMost(BOUND).until(() -> "2".equals(target.primary().command("GET", "count")));
-            assertThat(String.valueOf(source.primary().command("INFO", "stats"))).contains("sync_full:1\r");
+            assertThat(String.valueOf(source.primary().command("INFO", "stats")))
+                    .contains("sync_full:1\r");
 
             second.destroy();
             await().atMost(BOUND).until(() -> !second.isAlive());
