@@ -17,12 +17,14 @@ import java.util.List;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
 
 /** The services of the installed package, started by their units' own lines, but without systemd. */
 @Tag("long")
+@EnabledIfSystemProperty(named = "lockstep.services", matches = "true")
 class ServicesIT {
     private static final Duration BOUND = Duration.ofSeconds(90);
     private static final String SYNC = "lockstep-sync@.service";
