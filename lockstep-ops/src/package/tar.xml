@@ -39,6 +39,11 @@
       <outputDirectory>share/doc/lockstep</outputDirectory>
       <fileMode>0644</fileMode>
     </file>
+    <file>
+      <source>../deploy/guard.sh</source>
+      <outputDirectory>share/lockstep</outputDirectory>
+      <fileMode>0755</fileMode>
+    </file>
   </files>
   <fileSets>
     <fileSet>

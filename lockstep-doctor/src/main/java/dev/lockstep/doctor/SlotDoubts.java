@@ -20,16 +20,19 @@ record SlotDoubts(Map<String, BitSet> open, Map<String, BitSet> disputed) {
         Map<String, SlotTable> tables = new TreeMap<>(told);
         Map<String, BitSet> open = new TreeMap<>();
         Map<String, BitSet> disputed = new TreeMap<>();
+        BitSet borders = new BitSet();
         tables.forEach((teller, table) -> {
+            table.borders().forEach(borders::set);
             if (!table.open().isEmpty()) {
                 open.put(teller, table.open());
             }
         });
-        for (int slot = 0; slot <= SlotRange.ALL.last(); slot++) {
+        borders.set(SlotRange.ALL.size());
+        for (int slot = 0, end; (end = borders.nextSetBit(slot + 1)) > 0; slot = end) {
             String usual = usual(tables, slot);
             for (Map.Entry<String, SlotTable> teller : tables.entrySet()) {
                 if (!usual.equals(String.valueOf(teller.getValue().owner(slot)))) {
-                    disputed.computeIfAbsent(teller.getKey(), t -> new BitSet()).set(slot);
+                    disputed.computeIfAbsent(teller.getKey(), t -> new BitSet()).set(slot, end);
                 }
             }
         }

@@ -1,16 +1,29 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.KeySlot;
 import java.util.BitSet;
+import java.util.Collections;
+import java.util.NavigableMap;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 
 /** The owner of each slot according to one node of a Redis Cluster, and the slots that this node is migrating or importing. */
 public final class SlotTable {
 
-    private final @Nullable String[] owners;
+    /** By the first slot of each run of slots that have one owner, or none. */
+    private final NavigableMap<Integer, Optional<String>> owners = new TreeMap<>();
+
     private final BitSet open;
 
     private SlotTable(@Nullable String[] owners, BitSet open) {
-        this.owners = owners;
+        for (int slot = 0; slot < owners.length; slot++) {
+            if (slot == 0 || !Objects.equals(owners[slot], owners[slot - 1])) {
+                this.owners.put(slot, Optional.ofNullable(owners[slot]));
+            }
+        }
         this.open = open;
     }
 
@@ -27,7 +40,12 @@ public final class SlotTable {
 
     /** The id of the node that is said to own a slot from 0 to 16383; null if the slot has no owner. */
     public @Nullable String owner(int slot) {
-        return owners[slot];
+        return owners.floorEntry(Objects.checkIndex(slot, KeySlot.COUNT)).getValue().orElse(null);
+    }
+
+    /** Slot 0, and each slot whose owner differs from that of the slot before it. */
+    public Set<Integer> borders() {
+        return Collections.unmodifiableSet(owners.keySet());
     }
 
     /** The slots that the reporting node itself is migrating or importing. */

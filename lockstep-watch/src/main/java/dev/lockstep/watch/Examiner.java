@@ -30,6 +30,9 @@ final class Examiner {
     /** A JVM that has just started needs seconds to find the primary. An alarm in that time would be false. */
     private static final long PATIENCE_AT_START = 10_000;
 
+    /** Between the first examinations of two deployments. All at once would delay the polls. */
+    private static final long STAGGER = 300;
+
     /** Settings change seldom, so they are read only at every twelfth interval. */
     private static final int SET_UP_EVERY = 12;
 
@@ -37,7 +40,7 @@ final class Examiner {
     private final Executor threads;
     private final Clock clock;
     private final Runnable done;
-    private final long startedAt;
+    private final long firstAt;
     private final AtomicBoolean running = new AtomicBoolean();
 
     private volatile List<Issue> present;
@@ -47,21 +50,24 @@ final class Examiner {
     private volatile long setUpAt;
     private List<Object> seen = List.of();
 
-    /** @param done runs after each examination */
-    Examiner(Observation observation, HistoryStore.Stored stored, Executor threads, Clock clock, Runnable done) {
+    /**
+     * @param place how many deployments come before this one
+     * @param done runs after each examination
+     */
+    Examiner(int place, Observation observation, HistoryStore.Stored stored, Executor threads, Clock clock, Runnable done) {
         this.observation = observation;
         this.present = stored.present();
         this.setUp = stored.setUp();
         this.threads = threads;
         this.clock = clock;
         this.done = done;
-        this.startedAt = clock.millis();
+        this.firstAt = clock.millis() + place * STAGGER;
     }
 
     /** @param servers how many this process follows, in all deployments */
     void duty(int servers, long now) {
         Topology topology = observation.watcher().seen();
-        if (topology.version() == 0 && Math.abs(now - startedAt) < PATIENCE_AT_START) {
+        if (presentAt == 0 && now < firstAt + (topology.version() == 0 ? PATIENCE_AT_START : 0)) {
             return;
         }
         long interval = Math.max(SHORTEST_INTERVAL, servers * INTERVAL_PER_SERVER);

@@ -16,7 +16,9 @@ import dev.lockstep.watch.WatchState.NodeState;
 import dev.lockstep.watch.WatchState.SentinelState;
 import dev.lockstep.watch.WatchState.ShardState;
 import java.time.Clock;
+import java.time.Duration;
 import java.time.Instant;
+import java.util.Collections;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.HashSet;
@@ -33,6 +35,11 @@ import org.jspecify.annotations.Nullable;
 final class FollowedDeployment {
 
     private static final int RECENT_EVENTS = 20;
+
+    /* A late server is asked every 15 ms. With a client's short timeouts, a busy moment of this process would make many servers look
+     * late, and the questions to them would keep it busy. */
+    private static final Duration LEAST_SOCKET_TIMEOUT = Duration.ofMillis(750);
+    private static final Duration LEAST_CONNECT_TIMEOUT = Duration.ofSeconds(3);
 
     final String name;
     final Observation observation;
@@ -51,7 +58,11 @@ final class FollowedDeployment {
     FollowedDeployment(String name, Deployment deployment, History history, Observatory observatory, Clock clock) {
         this.name = name;
         this.uri = deployment.toString();
-        this.deployment = deployment.toBuilder().heartbeat(Watch.INTERVAL).build();
+        this.deployment = deployment.toBuilder()
+                .heartbeat(Watch.INTERVAL)
+                .socketTimeout(Collections.max(List.of(deployment.socketTimeout(), LEAST_SOCKET_TIMEOUT)))
+                .connectTimeout(Collections.max(List.of(deployment.connectTimeout(), LEAST_CONNECT_TIMEOUT)))
+                .build();
         this.history = history;
         this.clock = clock;
         this.observation = observatory.observe(this.deployment, this::reported);

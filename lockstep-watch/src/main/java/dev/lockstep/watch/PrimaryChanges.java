@@ -97,6 +97,9 @@ final class PrimaryChanges {
     }
 
     private void tookOver(String shard, Node former, NodeAddress successor, ReplicationInfo info, long now) {
+        if (silence == null && now - ofPrimary.lastAnswer() >= lateAfter) {
+            silence = new Silence(now, ofPrimary); // the failover was quicker than the watcher's timeout
+        }
         long cut = ofPrimary.history().equals(info.parentHistory()) ? info.parentCut() : -1;
         Long kept = ofPrimary.lastWithin(cut);
         // A primary that still answers also streams the sentinels' greetings, which would count as a loss.

@@ -55,6 +55,13 @@ class PrimaryChangesTest {
     }
 
     @Test
+    void aFailoverMayBeQuickerThanTheTimeout() {
+        promote(5_100, true, 6_500);
+        assertThat(event().kind()).isEqualTo("failover");
+        assertThat(event().outageMillis()).isEqualTo(1_400);
+    }
+
+    @Test
     void aReplicaThatWasBehindLosesWrites() {
         changes.look(shard(old(false)), 5_400);
         promote(3_500, false, 8_000);
