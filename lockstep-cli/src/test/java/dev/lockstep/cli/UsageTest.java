@@ -23,6 +23,8 @@ class UsageTest {
                       shows the primary, and how far behind each replica is
                   lockstep doctor 'redis-sentinel://127.0.0.1:26379#mymaster'
                       finds what will lose data, or keep a failover from succeeding
+                  lockstep watch 'redis-sentinel://127.0.0.1:26379#mymaster'
+                      serves a page, metrics and alarms, until Ctrl-C
                   lockstep switchover 'redis-sentinel://127.0.0.1:26379#mymaster'
                       makes a replica the primary without losing a write
                   lockstep sync --from redis://old:6379 --to redis-cluster://new:7000
@@ -189,9 +191,9 @@ class UsageTest {
     void aWrongCommandIsAnsweredWithTheRightOne() {
         assertThat(Run.of("stats").err()).contains("Did you mean: lockstep status?");
         assertThat(Run.of("snyc", "--json").err()).contains("Did you mean: lockstep sync?");
-        assertThat(Run.of("help", "Switch").err()).contains("Did you mean: lockstep switchover?");
+        assertThat(Run.of("help", "Switch").err()).contains("Did you mean: lockstep watch or lockstep switchover?");
         assertThat(Run.of("frobnicate").err())
-                .contains("The commands are up, status, doctor, switchover, sync, verify, drill, help.");
+                .contains("The commands are up, status, doctor, watch, switchover, sync, verify, drill, help.");
     }
 
     @ParameterizedTest

@@ -40,7 +40,9 @@ public final class SlotTable {
 
     /** The id of the node that is said to own a slot from 0 to 16383; null if the slot has no owner. */
     public @Nullable String owner(int slot) {
-        return owners.floorEntry(Objects.checkIndex(slot, KeySlot.COUNT)).getValue().orElse(null);
+        return owners.floorEntry(Objects.checkIndex(slot, KeySlot.COUNT))
+                .getValue()
+                .orElse(null);
     }
 
     /** Slot 0, and each slot whose owner differs from that of the slot before it. */

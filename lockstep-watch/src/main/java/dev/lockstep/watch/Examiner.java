@@ -54,7 +54,13 @@ final class Examiner {
      * @param place how many deployments come before this one
      * @param done runs after each examination
      */
-    Examiner(int place, Observation observation, HistoryStore.Stored stored, Executor threads, Clock clock, Runnable done) {
+    Examiner(
+            int place,
+            Observation observation,
+            HistoryStore.Stored stored,
+            Executor threads,
+            Clock clock,
+            Runnable done) {
         this.observation = observation;
         this.present = stored.present();
         this.setUp = stored.setUp();

@@ -64,7 +64,10 @@ record Issue(
 
     /** 0 if there are only notes, 1 for a warning, 2 for an error. */
     static int worst(List<Issue> issues) {
-        return issues.stream().mapToInt(issue -> Math.max(0, HEALTH.indexOf(issue.severity))).max().orElse(0);
+        return issues.stream()
+                .mapToInt(issue -> Math.max(0, HEALTH.indexOf(issue.severity)))
+                .max()
+                .orElse(0);
     }
 
     static String health(int worst) {

@@ -116,7 +116,13 @@ public final class Watch implements AutoCloseable {
     private void follow(String name, Deployment deployment, Stored stored) {
         FollowedDeployment followed =
                 new FollowedDeployment(name, deployment, new History(stored.history()), observatory, clock);
-        Examiner examiner = new Examiner(deployments.size(), followed.observation, stored, askers, clock, () -> thread.execute(guarded(this::publishSoon)));
+        Examiner examiner = new Examiner(
+                deployments.size(),
+                followed.observation,
+                stored,
+                askers,
+                clock,
+                () -> thread.execute(guarded(this::publishSoon)));
         deployments.put(followed, examiner);
         told.put(name, examiner.issues());
         board.add(name, followed.history);
