@@ -148,15 +148,18 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
         mapNow = false;
         Set<ClusterNodes.Place> places = told.places();
         if (preferred != null) {
-            hosts = preferred;
-            placesOfHosts = places;
+            hosts = context.shared().of(preferred);
+            placesOfHosts = context.shared().of(places);
         } else if (!places.equals(placesOfHosts)) {
             placesOfHosts = null;
             mapNow = true;
         }
         ClusterNodes seen = told.reached(hosts, address, context.deployment().addressTranslation());
         // Most replies equal the last one, and an equal map needs no new decision.
-        map = seen.equals(map) ? map : seen;
+        if (!seen.equals(map)) {
+            map = new ClusterNodes(
+                    seen.nodes().stream().map(context.shared()::of).toList());
+        }
     }
 
     private void accept(ReplicationInfo seen) {

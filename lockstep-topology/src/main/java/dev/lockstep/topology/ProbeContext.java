@@ -23,6 +23,7 @@ record ProbeContext(
         LongSupplier clock,
         HistoryGraph histories,
         NodeAliases names,
+        SharedValues shared,
         @Nullable Consumer<NodeReport> monitor) {
 
     /** When the poll after one at {@code last} is due. A monitor's polls fall on the same moments, so that one turn serves them all. */

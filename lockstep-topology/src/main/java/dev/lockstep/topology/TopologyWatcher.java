@@ -77,8 +77,8 @@ public final class TopologyWatcher implements AutoCloseable {
         client.setOptions(deployment.clientOptions());
         this.sentinelClient = new AsyncClient(resources);
         sentinelClient.setOptions(deployment.sentinelOptions());
-        this.shards = Shards.of(
-                new ProbeContext(deployment, client, sentinelClient, tasks::add, clock, histories, names, monitor));
+        this.shards = Shards.of(new ProbeContext(
+                deployment, client, sentinelClient, tasks::add, clock, histories, names, new SharedValues(), monitor));
         this.current = new Topology(0, shards.shards());
         this.unverified = current;
         this.thread = new Thread(this::run, "lockstep-topology-" + NUMBER.incrementAndGet());
