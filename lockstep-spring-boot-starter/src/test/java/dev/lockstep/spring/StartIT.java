@@ -11,6 +11,7 @@ import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 import org.springframework.boot.test.context.runner.ApplicationContextRunner;
@@ -27,6 +28,7 @@ import org.springframework.data.redis.listener.RedisMessageListenerContainer;
 
 /** Applications that start before their servers, and hear from then on what they asked for. */
 @Timeout(value = 3, unit = TimeUnit.MINUTES) // a start that waited for the servers would take ten
+@Tag("long")
 class StartIT {
 
     private static final Duration SOON = Duration.ofSeconds(60);

@@ -10,9 +10,11 @@ import java.util.List;
 import java.util.Objects;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Roles and histories that change by hand, connections alive, where no sentinel has a word. */
+@Tag("long")
 class DemotionIT {
 
     private Watched watched;

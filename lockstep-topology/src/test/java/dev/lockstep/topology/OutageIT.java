@@ -14,10 +14,12 @@ import io.lettuce.core.resource.ClientResources;
 import io.lettuce.core.resource.DefaultClientResources;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.slf4j.LoggerFactory;
 
 /** What the log says about a primary that is away. */
+@Tag("long")
 class OutageIT {
 
     /** Keeps the lines of one shard; other tests write to the same logger. */

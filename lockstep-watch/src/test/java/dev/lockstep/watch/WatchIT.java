@@ -21,6 +21,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** What the users of {@code watch} see while servers die. */
+@Tag("long")
 class WatchIT {
 
     private static final String MARKUP = "<b>\"shop\"</b> $(touch hit) \\ 店";
@@ -79,7 +80,6 @@ class WatchIT {
     }
 
     @Test
-    @Tag("long")
     void aFailoverInAClusterIsCountedAndSaysWhatItKept() {
         try (LocalDeployment servers = LocalRedis.cluster().replicas(1).start();
                 Watching watch = new Watching(folder, all -> all.deployment("shop", Deployment.parse(servers.uri())))) {
@@ -100,7 +100,6 @@ class WatchIT {
     }
 
     @Test
-    @Tag("long")
     void aPrimaryThatIsAwayAtTheStartAndLaterComesBackEmpty() {
         try (LocalDeployment servers = LocalRedis.standalone().start()) {
             LocalServer server = servers.primary();

@@ -23,6 +23,7 @@ import java.util.function.Consumer;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -45,6 +46,7 @@ import org.springframework.transaction.support.TransactionTemplate;
 
 /** Caches beside a database that is read and written by JPA, which writes late and remembers what it has read. */
 @Execution(ExecutionMode.SAME_THREAD)
+@Tag("long")
 class JpaCacheIT {
 
     /** Hears of what JPA writes, when it does. */
