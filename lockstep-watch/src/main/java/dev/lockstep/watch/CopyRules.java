@@ -61,7 +61,7 @@ final class CopyRules {
         return lasting(found, before, now);
     }
 
-    /** What was wrong before the copy fell silent is not known to be mended, so it stays. */
+    /** The copy does not answer, so watch cannot tell whether its problems are gone. It keeps the earlier findings. */
     List<Issue> silent(String why, List<Issue> before, long now) {
         List<Finding> found = new ArrayList<>();
         found.add(finding(

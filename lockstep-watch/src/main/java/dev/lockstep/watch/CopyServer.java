@@ -13,8 +13,8 @@ public final class CopyServer implements AutoCloseable {
     /**
      * Starts to listen.
      *
-     * @param state called for each request, from any thread
-     * @param meters bound anew for each request
+     * @param state the server calls it for each request, from any thread
+     * @param meters the server binds them to a new registry for each request
      */
     public CopyServer(Access access, Supplier<CopyState> state, MeterBinder meters) {
         server = new WebServer(

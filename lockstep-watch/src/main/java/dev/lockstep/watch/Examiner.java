@@ -122,7 +122,7 @@ final class Examiner {
                 .anyMatch(shard -> shard.primary() != null && shard.primary().reachable());
     }
 
-    /** A server that is silent has not mended its settings, so its findings stay. */
+    /** The doctor cannot read the settings of a server that does not answer, so this method keeps the earlier findings about it. */
     private List<Finding> withThoseOfSilent(List<Finding> found) {
         Set<String> silent = Stream.concat(
                         observation.watcher().seen().shards().stream()

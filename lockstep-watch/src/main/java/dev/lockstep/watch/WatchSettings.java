@@ -11,7 +11,10 @@ import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 
-/** What a {@link Watch} follows, and whom it tells. Each method throws an {@link IllegalArgumentException} for a wrong value. */
+/**
+ * The deployments and copies that a {@link Watch} follows, and where it sends alarms. A method throws an
+ * {@link IllegalArgumentException} if the caller passes a wrong value.
+ */
 public final class WatchSettings {
 
     private static final int LONGEST_NAME = 200;
