@@ -12,7 +12,6 @@ import java.util.BitSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.stream.Stream;
 
 /** Whether a Redis Cluster serves all slots, and its nodes agree on their owners. */
 final class ClusterRules {
@@ -40,7 +39,7 @@ final class ClusterRules {
     /** The command that settles the slots' owners. It waits for a node that hangs, and would give away the slots of a dead one. */
     private static String fix(ObservedFacts facts) {
         boolean allAnswer = facts.topology().shards().stream()
-                .flatMap(shard -> Stream.concat(Stream.ofNullable(shard.primary()), shard.replicas().stream()))
+                .flatMap(shard -> shard.nodes())
                 .allMatch(Node::reachable);
         return facts.servers()
                 .filter(server -> allAnswer)

@@ -79,8 +79,7 @@ public final class Observation implements AutoCloseable {
     }
 
     private Stream<Node> nodes() {
-        return watcher.seen().shards().stream()
-                .flatMap(shard -> Stream.concat(Stream.ofNullable(shard.primary()), shard.replicas().stream()));
+        return watcher.seen().shards().stream().flatMap(Shard::nodes);
     }
 
     /** Returns when the primaries are verified; throws a {@link TopologyException} if there is none, and goes on watching. */

@@ -16,7 +16,6 @@ import io.netty.channel.EventLoopGroup;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.function.LongSupplier;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** Opens the spool of a source shard, with the PSYNC connection that fills it. Thread-safe. */
@@ -70,7 +69,7 @@ final class Arrivals {
             @Override
             public boolean answers(NodeAddress node) {
                 return watcher.current().shards().stream()
-                        .flatMap(shard -> Stream.concat(Stream.ofNullable(shard.primary()), shard.replicas().stream()))
+                        .flatMap(shard -> shard.nodes())
                         .noneMatch(known -> known.address().equals(node) && !known.reachable());
             }
         };

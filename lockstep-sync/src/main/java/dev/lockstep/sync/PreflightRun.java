@@ -28,7 +28,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.function.LongSupplier;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -225,8 +224,7 @@ final class PreflightRun {
     private static void checkApart(Topology source, Topology target) {
         Set<@Nullable String> processes = new HashSet<>();
         for (Shard shard : source.shards()) {
-            Stream.concat(Stream.ofNullable(shard.primary()), shard.replicas().stream())
-                    .forEach(node -> processes.add(node.runId()));
+            shard.nodes().forEach(node -> processes.add(node.runId()));
         }
         for (Shard shard : target.shards()) {
             Node primary = shard.primary();

@@ -1,6 +1,7 @@
 package dev.lockstep.topology;
 
 import java.util.List;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -24,6 +25,11 @@ public record Shard(
     public Shard {
         slots = List.copyOf(slots);
         replicas = List.copyOf(replicas);
+    }
+
+    /** The primary, if there is one, and then the replicas. */
+    public Stream<Node> nodes() {
+        return Stream.concat(Stream.ofNullable(primary), replicas.stream());
     }
 
     /**

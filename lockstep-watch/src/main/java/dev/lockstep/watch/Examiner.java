@@ -3,6 +3,7 @@ package dev.lockstep.watch;
 import dev.lockstep.doctor.Finding;
 import dev.lockstep.doctor.Observation;
 import dev.lockstep.topology.SentinelView;
+import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
 import java.time.Clock;
 import java.util.ArrayList;
@@ -78,7 +79,7 @@ final class Examiner {
         }
         long interval = Math.max(SHORTEST_INTERVAL, servers * INTERVAL_PER_SERVER);
         List<Object> structure = structure();
-        long own = topology.shards().stream().flatMap(FollowedDeployment::nodes).count();
+        long own = topology.shards().stream().flatMap(Shard::nodes).count();
         // Without a primary a topology has no versions, so its changes are unknown.
         long wait = !structure.equals(seen)
                 ? own * REST_PER_SERVER
@@ -126,7 +127,7 @@ final class Examiner {
     private List<Finding> withThoseOfSilent(List<Finding> found) {
         Set<String> silent = Stream.concat(
                         observation.watcher().seen().shards().stream()
-                                .flatMap(FollowedDeployment::nodes)
+                                .flatMap(Shard::nodes)
                                 .filter(node -> !node.reachable())
                                 .map(node -> node.address()),
                         observation.watcher().sentinels().stream()

@@ -28,7 +28,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** One deployment under watch: turns its topologies into history and into its present state. Belongs to the thread of {@link Watch}. */
@@ -85,10 +84,6 @@ final class FollowedDeployment {
         return logs.computeIfAbsent(address, first -> new NodeLog());
     }
 
-    static Stream<Node> nodes(Shard shard) {
-        return Stream.concat(Stream.ofNullable(shard.primary()), shard.replicas().stream());
-    }
-
     /** Takes a topology, unless a later one came first. */
     void look(Topology seen, long now) {
         if (seen.version() < topology.version()) {
@@ -105,11 +100,11 @@ final class FollowedDeployment {
             names.add(shard.name());
             changes.computeIfAbsent(shard.name(), first -> new PrimaryChanges(history, this::log, lateAfter))
                     .look(shard, now);
-            List<NodeState> nodes = nodes(shard)
+            List<NodeState> nodes = shard.nodes()
                     .filter(Node::isAsked)
                     .map(node -> look(shard, node, now))
                     .toList();
-            nodes(shard).forEach(node -> members.add(node.address().toString()));
+            shard.nodes().forEach(node -> members.add(node.address().toString()));
             states.add(new ShardState(
                     shard.name(), shard.slots().stream().map(SlotRange::brief).toList(), nodes));
         }
@@ -188,7 +183,7 @@ final class FollowedDeployment {
                 .map(view -> new SentinelState(view.address().toString(), view.reachable(), view.problem()))
                 .toList();
         boolean reached = sentinels.stream().anyMatch(SentinelState::reachable)
-                || topology.shards().stream().flatMap(FollowedDeployment::nodes).anyMatch(Node::reachable);
+                || topology.shards().stream().flatMap(Shard::nodes).anyMatch(Node::reachable);
         return new DeploymentState(
                 name,
                 uri,
@@ -206,7 +201,7 @@ final class FollowedDeployment {
 
     private @Nullable String version() {
         return topology.shards().stream()
-                .flatMap(FollowedDeployment::nodes)
+                .flatMap(Shard::nodes)
                 .map(Node::version)
                 .filter(Objects::nonNull)
                 .findFirst()

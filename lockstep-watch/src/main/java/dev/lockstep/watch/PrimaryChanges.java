@@ -19,14 +19,6 @@ final class PrimaryChanges {
     /** If nobody writes to the new primary for so long, the outage counts until its promotion. */
     private static final long AWAITS_WRITE = 10_000;
 
-    /**
-     * The primary's silence.
-     *
-     * @param noticed when the watcher noticed it
-     * @param log the primary's answers before it
-     */
-    private record Silence(long noticed, NodeLog log) {}
-
     /** A failover whose new primary has not been seen to take a write. */
     private record Unwritten(Event event, NodeAddress primary, long lastWrite) {}
 
@@ -35,8 +27,13 @@ final class PrimaryChanges {
     private final long lateAfter;
 
     private @Nullable Node primary;
+
+    /** The primary's answers. They stay as they are while it is silent. */
     private NodeLog ofPrimary = new NodeLog();
-    private @Nullable Silence silence;
+
+    /** When the watcher noticed that the primary is silent; null while it answers. */
+    private @Nullable Long silentSince;
+
     private @Nullable Unwritten unwritten;
 
     /** @param lateAfter how long after its last answer the watcher notices that a node is frozen */
@@ -61,8 +58,8 @@ final class PrimaryChanges {
         if (before != null && isOther(before, present)) {
             tookOver(shard.name(), before, present.address(), info, now);
         } else if (before != null) {
-            if (silence != null && now - silence.noticed >= BLIP) {
-                long millis = now - lastWrite(silence, info.position().offset());
+            if (silentSince != null && now - silentSince >= BLIP) {
+                long millis = now - lastWrite(silentSince, info.position().offset());
                 history.add(Event.of(now, Event.OUTAGE, shard.name(), address).lasting(millis));
                 history.outage(millis);
             }
@@ -72,7 +69,7 @@ final class PrimaryChanges {
         }
         primary = present;
         ofPrimary = logs.apply(present.address()).frozen();
-        silence = null;
+        silentSince = null;
     }
 
     private static boolean isOther(Node before, Node present) {
@@ -86,35 +83,35 @@ final class PrimaryChanges {
 
     private void noteSilence(Shard shard, Node before, long now) {
         NodeLog log = logs.apply(before.address()).frozen();
-        ofPrimary = log.history().equals(ofPrimary.history()) && silence == null ? log : ofPrimary;
-        boolean answers = FollowedDeployment.nodes(shard)
-                .anyMatch(node -> node.reachable() && Objects.equals(node.runId(), before.runId()));
-        if (!answers && silence == null) {
-            silence = new Silence(now, ofPrimary);
-        } else if (answers && silence != null && now - silence.noticed < BLIP) {
-            silence = null;
+        ofPrimary = log.history().equals(ofPrimary.history()) && silentSince == null ? log : ofPrimary;
+        boolean answers =
+                shard.nodes().anyMatch(node -> node.reachable() && Objects.equals(node.runId(), before.runId()));
+        if (!answers && silentSince == null) {
+            silentSince = now;
+        } else if (answers && silentSince != null && now - silentSince < BLIP) {
+            silentSince = null;
         }
     }
 
     private void tookOver(String shard, Node former, NodeAddress successor, ReplicationInfo info, long now) {
-        if (silence == null && now - ofPrimary.lastAnswer() >= lateAfter) {
-            silence = new Silence(now, ofPrimary); // the failover was quicker than the watcher's timeout
+        if (silentSince == null && now - ofPrimary.lastAnswer() >= lateAfter) {
+            silentSince = now; // the failover was quicker than the watcher's timeout
         }
         long cut = ofPrimary.history().equals(info.parentHistory()) ? info.parentCut() : -1;
         Long kept = ofPrimary.lastWithin(cut);
         // A primary that still answers also streams the sentinels' greetings, which would count as a loss.
-        long lost = cut < 0 || silence == null ? 0 : ofPrimary.offset() - cut;
+        long lost = cut < 0 || silentSince == null ? 0 : ofPrimary.offset() - cut;
         Event event = new Event(
                 Instant.ofEpochMilli(now),
-                silence == null ? Event.SWITCHOVER : Event.FAILOVER,
+                silentSince == null ? Event.SWITCHOVER : Event.FAILOVER,
                 shard,
                 successor.toString(),
                 former.address().toString(),
                 null,
                 kept == null ? null : Instant.ofEpochMilli(kept),
                 lost > 0 ? (Long) lost : null);
-        if (silence != null) {
-            long lastWrite = lastWrite(silence, cut);
+        if (silentSince != null) {
+            long lastWrite = lastWrite(silentSince, cut);
             long millis = logs.apply(successor).primarySince() - lastWrite;
             event = event.lasting(millis);
             history.outage(millis);
@@ -124,9 +121,9 @@ final class PrimaryChanges {
     }
 
     /** A process that dies cuts its connections at once. A frozen one is noticed later, but its offset tells how long it went on. */
-    private long lastWrite(Silence of, long lastOffset) {
-        boolean wasCut = of.noticed - of.log.lastAnswer() < lateAfter;
-        return wasCut ? of.noticed : Math.min(of.noticed, of.log.whenAt(lastOffset));
+    private long lastWrite(long noticed, long lastOffset) {
+        boolean wasCut = noticed - ofPrimary.lastAnswer() < lateAfter;
+        return wasCut ? noticed : Math.min(noticed, ofPrimary.whenAt(lastOffset));
     }
 
     /** Ends the outage of a failover at the first write. Returns the primary to ask again soon, or null if none is awaited. */

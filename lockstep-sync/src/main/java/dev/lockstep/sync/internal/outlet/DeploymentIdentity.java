@@ -31,7 +31,7 @@ public record DeploymentIdentity(Deployment.Mode mode, String name, Set<String> 
         Stream<String> servers = isCluster
                 ? clusterNodes.lines().map(line -> line.split(" ", 2)[0])
                 : topology.shards().stream()
-                        .flatMap(shard -> Stream.concat(Stream.ofNullable(shard.primary()), shard.replicas().stream()))
+                        .flatMap(shard -> shard.nodes())
                         .map(Node::address)
                         .map(String::valueOf);
         return new DeploymentIdentity(

@@ -13,7 +13,6 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /** The current primaries of the target and their slots. Thread-safe; the caller closes the watcher. */
 public final class TargetTopology {
@@ -48,9 +47,7 @@ public final class TargetTopology {
 
     /** What is known of the nodes of a shard, as text for the user. */
     public static String seen(Shard shard) {
-        String nodes = Stream.concat(Stream.ofNullable(shard.primary()), shard.replicas().stream())
-                .map(Node::toString)
-                .collect(Collectors.joining("; "));
+        String nodes = shard.nodes().map(Node::toString).collect(Collectors.joining("; "));
         return nodes.isEmpty() ? "no node of it is known" : nodes;
     }
 
