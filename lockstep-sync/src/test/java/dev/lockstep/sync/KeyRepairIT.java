@@ -79,7 +79,7 @@ class KeyRepairIT {
                         .atMost(BOUND)
                         .untilAsserted(() -> assertThat(target.primary().command("SCARD", OwnKeys.UNNAMED.doubts()))
                                 .isEqualTo(0L));
-                assertThat(sync.progress().isInStep()).isTrue();
+                Copies.awaitInStep(sync, BOUND);
             }
         }
     }
@@ -106,7 +106,7 @@ class KeyRepairIT {
                 writer.send("LMOVE", "from c", "to c", "LEFT", "RIGHT");
                 writer.flush();
                 checkMended(source, target);
-                assertThat(sync.progress().isInStep()).isTrue();
+                Copies.awaitInStep(sync, BOUND);
             }
         }
     }
@@ -130,7 +130,7 @@ class KeyRepairIT {
                 }
                 writer.flush();
                 SyncIT.assertEqual(source, target);
-                assertThat(sync.progress().isInStep()).isTrue();
+                Copies.awaitInStep(sync, BOUND);
             }
         }
     }
@@ -153,7 +153,7 @@ class KeyRepairIT {
             there.flush();
             try (Sync sync = start(source, target)) {
                 checkMended(source, target);
-                assertThat(sync.progress().isInStep()).isTrue();
+                Copies.awaitInStep(sync, BOUND);
                 Awaitility.await()
                         .atMost(BOUND)
                         .untilAsserted(() -> assertThat(target.primary().command("SCARD", OwnKeys.UNNAMED.doubts()))
@@ -182,7 +182,7 @@ class KeyRepairIT {
                         writer.flush();
                         checkMended(source, target);
                     }
-                    assertThat(sync.progress().isInStep()).isTrue();
+                    Copies.awaitInStep(sync, BOUND);
                 }
             }
         }

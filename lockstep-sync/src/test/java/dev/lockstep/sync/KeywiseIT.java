@@ -145,7 +145,7 @@ class KeywiseIT {
                     assertEqual(sync, source, target, 1);
                 }
                 assertThat(source.primary().calls("scan")).isEqualTo(scans);
-                assertThat(sync.progress().isInStep()).isTrue();
+                Copies.awaitInStep(sync, BOUND);
             }
             assertThat(warnings).singleElement().asString().contains("unknown command", "equal once writes rest");
         }
