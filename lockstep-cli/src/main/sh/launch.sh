@@ -76,7 +76,8 @@ launch() {
   case "$* " in
     drill*--workload?database*) options+=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC) ;; # its callers mostly wait
     'drill '*) ;;
-    'watch '*) options+=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xms24m -Xmn8m) ;; # else its size would follow the machine's
+    # Without these options its size would follow the machine's. Out of memory, it would go on without some of its threads.
+    'watch '*) options+=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xms24m -Xmn8m -Dio.netty.allocator.type=pooled -XX:+ExitOnOutOfMemoryError) ;;
     *) options+=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC) ;;
   esac
 

@@ -11,13 +11,13 @@ import java.io.InputStream;
 import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -46,7 +46,11 @@ class WatchLoadIT {
             while (groups.size() < PRIMARIES) {
                 groups.add(LocalRedis.standalone().replicas(1).start());
             }
-            measure(groups);
+            measure(
+                    groups.stream().flatMap(each -> each.dataNodes().stream()).toList(),
+                    IntStream.range(0, PRIMARIES)
+                            .mapToObj(i -> (i == 0 ? "first" : "n" + i) + "="
+                                    + groups.get(i).uri()));
         } finally {
             groups.forEach(LocalDeployment::close);
         }
@@ -54,20 +58,14 @@ class WatchLoadIT {
 
     @Test
     void cluster() throws IOException, InterruptedException {
-        // With a short timeout, the gossip of 200 nodes would take all of a small machine.
-        try (LocalDeployment cluster = LocalRedis.cluster()
-                .shards(PRIMARIES)
-                .replicas(1)
-                .nodeTimeout(Duration.ofMinutes(2))
-                .startWithin(Duration.ofMinutes(10))
-                .start()) {
-            measure(List.of(cluster));
+        try (LargeCluster cluster = new LargeCluster()) {
+            cluster.start(PRIMARIES, folder);
+            measure(cluster.nodes(), Stream.of("first=" + cluster.uri()));
         }
     }
 
-    private void measure(List<LocalDeployment> deployments) throws IOException, InterruptedException {
-        List<LocalServer> servers =
-                deployments.stream().flatMap(each -> each.dataNodes().stream()).toList();
+    private void measure(List<LocalServer> servers, Stream<String> deployments)
+            throws IOException, InterruptedException {
         String[] args = Stream.concat(
                         Stream.of(
                                 "watch",
@@ -75,12 +73,11 @@ class WatchLoadIT {
                                 "0",
                                 "--history",
                                 folder.resolve("history").toString()),
-                        deployments.stream()
-                                .map(each -> "n" + each.dataNodes().get(0).port() + "=" + each.uri()))
+                        deployments)
                 .toArray(String[]::new);
         try (Child watch = Child.start(folder, Map.of("JAVA_TOOL_OPTIONS", optionsOfTheLauncher()), args)) {
             URI page = URI.create(watch.line().replaceFirst(".* ", ""));
-            String history = "api/v1/history?deployment=n" + servers.get(0).port();
+            String history = "api/v1/history?deployment=first";
             System.out.println(
                     "| Minute | Browsers | watch, % of a core | watch, MB | Commands at a server, % of a core |");
             int minutes = Integer.getInteger("lockstep.watch.minutes");

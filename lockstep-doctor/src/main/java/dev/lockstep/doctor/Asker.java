@@ -126,7 +126,7 @@ final class Asker {
     }
 
     private CompletableFuture<Server> ask(Place where, Node node, Talk talk) {
-        CompletableFuture<String> text = talk.ask(Question.INFO, "", RedisAsyncCommands::info);
+        CompletableFuture<String> text = talk.ask(Question.INFO, "", Asker::info);
         CompletableFuture<Fields> info = text.thenApply(Fields::ofInfo);
         CompletableFuture<List<String>> users = talk.ask(Question.USERS, List.of(), RedisAsyncCommands::aclList);
         CompletableFuture<Equipment> equipment = users.thenCombine(text, Equipment::new);
@@ -145,7 +145,8 @@ final class Asker {
         CompletableFuture<Optional<SlotTable>> slots = talk.ask(
                 Question.MAP,
                 Optional.empty(),
-                server -> server.clusterNodes().thenApply(map -> Optional.of(SlotTable.parse(map))));
+                server -> AdminConnection.text(server, "CLUSTER", "NODES")
+                        .thenApply(map -> Optional.of(SlotTable.parse(map))));
         CompletableFuture<Boolean> shutOut = talk.ask(
                 Question.STATE,
                 false,
@@ -166,6 +167,10 @@ final class Asker {
                         unknown.join(),
                         slots.join().orElse(null),
                         shutOut.join()));
+    }
+
+    private static CompletableFuture<String> info(RedisAsyncCommands<String, String> server) {
+        return AdminConnection.text(server, "INFO");
     }
 
     private static CompletableFuture<Map<String, String>> libraries(RedisAsyncCommands<String, String> server) {
@@ -220,7 +225,7 @@ final class Asker {
 
     private CompletableFuture<Sentinel> ask(Place where, SentinelView view, Talk talk) {
         String group = String.valueOf(deployment.primaryName());
-        CompletableFuture<String> info = talk.ask(Question.INFO, "", RedisAsyncCommands::info);
+        CompletableFuture<String> info = talk.ask(Question.INFO, "", Asker::info);
         CompletableFuture<Map<String, String>> master = talk.ask(
                 Question.GROUP,
                 Map.of(),

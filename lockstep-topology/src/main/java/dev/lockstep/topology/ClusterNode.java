@@ -48,7 +48,7 @@ record ClusterNode(
      */
     static @Nullable ClusterNode parse(String line) {
         try {
-            return read(line.strip().split(" +"));
+            return read(words(line));
         } catch (IllegalArgumentException e) {
             String seen = line.length() > 120 ? line.substring(0, 120) + "…" : line;
             throw new IllegalArgumentException(
@@ -96,12 +96,17 @@ record ClusterNode(
 
     /** Adds the slots that a line marks as migrating or importing, such as {@code [7->-id]}. */
     static void readOpen(String line, BitSet open) {
-        String[] words = line.strip().split(" +", -1);
+        String[] words = line.contains("[") ? words(line) : new String[0];
         for (int i = FIRST_SLOT; i < words.length; i++) {
             if (words[i].startsWith("[")) {
                 open.set(Integer.parseInt(words[i].substring(1, words[i].indexOf('-'))));
             }
         }
+    }
+
+    private static String[] words(String line) {
+        // Java splits at a single character without a regular expression, and a large cluster has many lines.
+        return line.strip().split(line.contains("  ") ? " +" : " ", -1);
     }
 
     private static long epoch(String word) {

@@ -8,11 +8,19 @@ import java.util.function.UnaryOperator;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
-/** The answer of one node to {@code CLUSTER NODES}: what it says of itself, and of all others. Immutable. */
-record ClusterNodes(List<ClusterNode> nodes) {
+/**
+ * The answer of one node to {@code CLUSTER NODES}: what it says of itself, and of all others. Immutable.
+ *
+ * @param myself the line of the reporting node itself, which is among the nodes
+ */
+record ClusterNodes(List<ClusterNode> nodes, ClusterNode myself) {
 
     ClusterNodes {
         nodes = List.copyOf(nodes);
+    }
+
+    ClusterNodes(List<ClusterNode> nodes) {
+        this(nodes, nodes.stream().filter(ClusterNode::own).findFirst().orElseThrow());
     }
 
     /**
@@ -34,16 +42,6 @@ record ClusterNodes(List<ClusterNode> nodes) {
             throw new IllegalArgumentException("CLUSTER NODES has " + own + " lines flagged myself; expected one");
         }
         return new ClusterNodes(nodes);
-    }
-
-    /** The line of the reporting node itself. */
-    ClusterNode myself() {
-        for (ClusterNode node : nodes) {
-            if (node.own()) {
-                return node;
-            }
-        }
-        throw new IllegalStateException("No line is flagged myself");
     }
 
     /** The id of each slot's owner according to this reply; null for a slot without one. */

@@ -32,7 +32,6 @@ final class ClusterShards implements Shards {
 
     private final ProbeContext context;
     private final DataNodes nodes;
-    private final MapRounds rounds;
     private final Map<String, ShardWatch> watches = new LinkedHashMap<>();
     private final Set<NodeAddress> candidates = new HashSet<>();
 
@@ -49,17 +48,14 @@ final class ClusterShards implements Shards {
     ClusterShards(ProbeContext context) {
         this.context = context;
         this.nodes = new DataNodes(context);
-        this.rounds = new MapRounds(context.clock().getAsLong());
     }
 
     @Override
     public long duty(long now) {
-        read(now);
+        boolean changed = read(now);
         follow(now);
         seat();
-        if (context.monitor() != null) {
-            rounds.duty(nodes.all(), now);
-        }
+        context.pace().wantMaps(nodes.all(), changed, now);
         long due = observe(now);
         boolean turned = false;
         for (ShardRoster.Seat seat : roster.seats()) {
@@ -70,8 +66,8 @@ final class ClusterShards implements Shards {
         return turned ? now : due;
     }
 
-    /** Decides the slots' owners again if a map has changed, or other nodes answer. */
-    private void read(long now) {
+    /** Decides the slots' owners again if a map has changed, or other nodes answer. Returns whether the decision has changed. */
+    private boolean read(long now) {
         List<ClusterReply> words = new ArrayList<>();
         Map<NodeAddress, ClusterNodes> maps = new HashMap<>();
         Set<NodeAddress> deaf = new HashSet<>();
@@ -86,21 +82,22 @@ final class ClusterShards implements Shards {
         }
         Heard heard = new Heard(maps, deaf);
         if (heard.equals(read)) {
-            return;
+            return false;
         }
         mappedAt = read.maps().isEmpty() && roster.seats().isEmpty() ? now : mappedAt;
         read = heard;
         SlotDecision before = decision;
         decision = SlotDecision.of(before, words, deaf);
-        if (!decision.equals(before)) {
-            rounds.changed();
-            context.names().are(aliases(words));
-            moved(before);
-            roster = ShardRoster.of(roster, decision);
-            if (!decision.slots().equals(before.slots())) {
-                LOG.debug("{}", roster);
-            }
+        if (decision.equals(before)) {
+            return false;
         }
+        context.names().are(aliases(words));
+        moved(before);
+        roster = ShardRoster.of(roster, decision);
+        if (!decision.slots().equals(before.slots())) {
+            LOG.debug("{}", roster);
+        }
+        return true;
     }
 
     /** The other addresses under which each node is known. A node's own report outranks those of others. */

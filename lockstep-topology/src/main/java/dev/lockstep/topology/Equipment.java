@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.InfoText;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -9,6 +10,7 @@ import java.util.TreeSet;
 import java.util.function.BiPredicate;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** The users and modules of a data node. Replication carries neither, so a replica may lack them when it takes over. Immutable. */
 public final class Equipment {
@@ -22,8 +24,8 @@ public final class Equipment {
             "databases",
             "notify-keyspace-events");
 
-    private static final Pattern MODULE = Pattern.compile("^module:name=([^,\\r\\n]+)", Pattern.MULTILINE);
-    private static final Pattern RELEASE = Pattern.compile("^(?:redis|valkey)_version:\\d+\\.\\d+", Pattern.MULTILINE);
+    private static final Pattern MODULE = Pattern.compile("module:name=([^,\\r\\n]+)");
+    private static final Pattern PATCH = Pattern.compile("(?<=\\.\\d{1,9})\\..*");
 
     /** Valkey lists its own scripting engine as a module. */
     private static final String BUILT_IN = "lua";
@@ -56,7 +58,10 @@ public final class Equipment {
         }
         MODULE.matcher(info).results().forEach(module -> modules.add(module.group(1)));
         modules.remove(BUILT_IN);
-        release = RELEASE.matcher(info).results().map(found -> found.group()).toList();
+        release = Stream.of("redis_version", "valkey_version")
+                .map(new InfoText(info)::field)
+                .map(version -> version == null ? "" : PATCH.matcher(version).replaceFirst(""))
+                .toList();
     }
 
     /** The users that can log in here, and with the same password not at {@code next}. */

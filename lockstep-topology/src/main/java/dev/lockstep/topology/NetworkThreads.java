@@ -4,6 +4,7 @@ import io.lettuce.core.metrics.CommandLatencyRecorder;
 import io.lettuce.core.resource.ClientResources;
 import io.lettuce.core.resource.NettyCustomizer;
 import io.lettuce.core.resource.Transports;
+import io.netty.util.concurrent.EventExecutorGroup;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -13,13 +14,13 @@ import java.util.concurrent.TimeUnit;
 public final class NetworkThreads implements AutoCloseable {
 
     private final ClientResources resources;
+    private final EventExecutorGroup eventLoops;
 
     private NetworkThreads(ClientResources.Builder plan) {
         resources =
                 plan.commandLatencyRecorder(CommandLatencyRecorder.disabled()).build();
-        resources
-                .eventLoopGroupProvider()
-                .allocate(Transports.eventLoopGroupClass()); // so that there is no last client
+        // Allocated here, so that there is no last client.
+        eventLoops = resources.eventLoopGroupProvider().allocate(Transports.eventLoopGroupClass());
     }
 
     /** As many threads as Lettuce takes for an application. */
@@ -42,6 +43,10 @@ public final class NetworkThreads implements AutoCloseable {
 
     public ClientResources resources() {
         return resources;
+    }
+
+    EventExecutorGroup eventLoops() {
+        return eventLoops;
     }
 
     /** Ends whatever may still want to run something on an event loop. */

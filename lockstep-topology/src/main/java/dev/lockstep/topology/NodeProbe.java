@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.AdminConnection;
 import dev.lockstep.topology.internal.InfoText;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;
@@ -8,7 +9,6 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -17,8 +17,6 @@ import org.slf4j.LoggerFactory;
 final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String>, NodeProbe.Answer> {
 
     private static final Logger LOG = LoggerFactory.getLogger(NodeProbe.class);
-
-    private static final long MAP_POLL = Duration.ofSeconds(1).toNanos();
 
     private boolean suspected;
     private long suspectedAt;
@@ -52,18 +50,16 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
     @Override
     CompletableFuture<Answer> ask(StatefulRedisConnection<String, String> connection, long now, boolean urgent) {
         RedisAsyncCommands<String, String> commands = connection.async();
-        CompletableFuture<String> replication = commands.info("replication").toCompletableFuture();
+        CompletableFuture<String> replication = AdminConnection.text(commands, "INFO", "replication");
         CompletableFuture<@Nullable String> server = identified
                 ? CompletableFuture.completedFuture(null)
-                : commands.info("server").toCompletableFuture().thenApply(text -> text);
-        boolean monitored = context.monitor() != null;
-        CompletableFuture<String> persistence = monitored && (urgent || suspected)
-                ? commands.info("persistence").toCompletableFuture()
+                : AdminConnection.text(commands, "INFO", "server").thenApply(text -> text);
+        CompletableFuture<String> persistence = context.pace().countsChanges() && (urgent || suspected)
+                ? AdminConnection.text(commands, "INFO", "persistence")
                 : CompletableFuture.completedFuture("");
-        boolean mapIsOld = !monitored && now - mapAskedAt >= MAP_POLL;
-        boolean wanted = context.cluster() && (urgent || suspected || mapNow || mapIsOld);
+        boolean wanted = context.cluster() && (urgent || suspected || mapNow);
         CompletableFuture<@Nullable MapAnswer> nodes = wanted
-                ? commands.clusterNodes().toCompletableFuture().handle(MapAnswer::new)
+                ? AdminConnection.text(commands, "CLUSTER", "NODES").handle(MapAnswer::new)
                 : CompletableFuture.completedFuture(null);
         CompletableFuture<@Nullable PreferredHosts> preferred = wanted && placesOfHosts == null
                 ? commands.clusterSlots().toCompletableFuture().handle(this::hosts)
@@ -121,12 +117,9 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
     }
 
     private void report(ReplicationInfo seen, String persistence) {
-        Consumer<NodeReport> monitor = context.monitor();
-        if (monitor != null) {
-            long changes = new InfoText(persistence).number("rdb_changes_since_last_save", -1);
-            Duration took = Duration.ofNanos(context.clock().getAsLong() - polledAt());
-            monitor.accept(new NodeReport(address, seen, changes, took));
-        }
+        long changes = new InfoText(persistence).number("rdb_changes_since_last_save", -1);
+        Duration took = Duration.ofNanos(context.clock().getAsLong() - polledAt());
+        context.pace().answered(new NodeReport(address, seen, changes, took));
     }
 
     private void identify(InfoText text) {
@@ -189,6 +182,10 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
         suspected = true;
         suspectedAt = now;
         pollNow();
+    }
+
+    long mapAskedAt() {
+        return mapAskedAt;
     }
 
     /** Has the next poll include the slot map. */

@@ -3,7 +3,7 @@ package dev.lockstep.topology;
 import java.time.Duration;
 
 /**
- * One answer of a data node, as a {@linkplain TopologyWatcher#openToMonitor monitor} gets it.
+ * One answer of a data node, as a {@link TopologyMonitor} gets it.
  *
  * @param changes the node's count of changes since its last save, which only writes of data raise. A monitor asks for it while the
  *     shard's primary is missing or suspected; else it is -1

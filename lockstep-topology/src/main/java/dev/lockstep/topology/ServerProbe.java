@@ -25,6 +25,7 @@ abstract class ServerProbe<C extends StatefulConnection<String, String>, A> impl
     private @Nullable Object poll;
 
     private long polledAt;
+    private long excusedBeforePoll;
     private boolean pollNow;
     private boolean tried;
     private @Nullable Problem problem = Problem.late(Node.NOT_ASKED);
@@ -61,11 +62,12 @@ abstract class ServerProbe<C extends StatefulConnection<String, String>, A> impl
         if (poll != null) {
             return checkDelay(now);
         }
-        long next = context.nextPoll(polledAt, interval);
+        long next = context.pace().nextPoll(polledAt, interval);
         if (pollNow || now - next >= 0) {
             Object mine = new Object();
             poll = mine;
             polledAt = now;
+            excusedBeforePoll = context.pace().excused();
             pollNow = false;
             CompletableFuture<A> unused = ask(connection, now, urgent)
                     .whenComplete((answer, failure) -> context.owner().execute(() -> ended(mine, answer, failure)));
@@ -75,8 +77,9 @@ abstract class ServerProbe<C extends StatefulConnection<String, String>, A> impl
     }
 
     private long checkDelay(long now) {
-        long suspicious = polledAt + context.socketTimeout();
-        long hopeless = polledAt + Math.max(context.connectTimeout(), 2 * context.socketTimeout());
+        long since = polledAt + context.pace().excused() - excusedBeforePoll;
+        long suspicious = since + context.socketTimeout();
+        long hopeless = since + Math.max(context.connectTimeout(), 2 * context.socketTimeout());
         if (now >= hopeless) {
             link.drop(new RedisConnectionException(NoAnswer.LATE));
             return now;

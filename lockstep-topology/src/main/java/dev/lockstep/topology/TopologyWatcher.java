@@ -12,11 +12,8 @@ import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.ExecutionException;
-import java.util.concurrent.LinkedBlockingQueue;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
-import java.util.concurrent.atomic.AtomicInteger;
-import java.util.function.Consumer;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
@@ -32,16 +29,11 @@ import org.slf4j.LoggerFactory;
 public final class TopologyWatcher implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(TopologyWatcher.class);
-    private static final AtomicInteger NUMBER = new AtomicInteger();
-    private static final long LONGEST_WAIT = Duration.ofMillis(250).toNanos();
     /** Between two rounds of asking suspects: clients that are redirected suspect thousands of times per second. */
     private static final long SUSPECTS_PAUSE = Duration.ofMillis(2).toNanos();
 
-    /** How long a monitor collects answers before it takes a turn. A turn looks at every node, however few have answered. */
-    private static final long MONITOR_LINGERS_MILLIS = 10;
-
     private final Deployment deployment;
-    private final boolean monitored;
+    private final Pace pace;
     private final LongSupplier clock;
     private final RedisClient client;
     /** With options of its own, since sentinels may have other certificates. */
@@ -50,14 +42,17 @@ public final class TopologyWatcher implements AutoCloseable {
     private final HistoryGraph histories = new HistoryGraph();
     private final NodeAliases names = new NodeAliases();
     private final Shards shards;
-    private final Thread thread;
-    private final LinkedBlockingQueue<Runnable> tasks = new LinkedBlockingQueue<>();
+    private final WatcherLoop.Seat seat;
+    /** Null if the loop is that of a {@link TopologyMonitor}. */
+    private final @Nullable WatcherLoop ownLoop;
+
     private final Map<NodeAddress, String> suspects = new ConcurrentHashMap<>();
     private final List<TopologyListener> listeners = new CopyOnWriteArrayList<>();
     private final CompletableFuture<Topology> first = new CompletableFuture<>();
 
     private long suspectsAskedAt;
     private boolean suspectsAsked;
+    private TopologyStructure structure;
 
     private volatile Topology current;
     private volatile Topology unverified;
@@ -69,20 +64,31 @@ public final class TopologyWatcher implements AutoCloseable {
             Deployment deployment,
             ClientResources resources,
             LongSupplier clock,
-            @Nullable Consumer<NodeReport> monitor) {
-        this.monitored = monitor != null;
+            Pace pace,
+            @Nullable WatcherLoop shared) {
+        this.pace = pace;
         this.deployment = deployment;
         this.clock = clock;
         this.client = new AsyncClient(resources);
         client.setOptions(deployment.clientOptions());
         this.sentinelClient = new AsyncClient(resources);
         sentinelClient.setOptions(deployment.sentinelOptions());
+        WatcherLoop loop = shared == null ? new WatcherLoop(Duration.ZERO) : shared;
+        this.ownLoop = shared == null ? loop : null;
+        this.seat = loop.seat(this::turn, first::completeExceptionally);
         this.shards = Shards.of(new ProbeContext(
-                deployment, client, sentinelClient, tasks::add, clock, histories, names, new SharedValues(), monitor));
+                deployment, client, sentinelClient, seat, clock, histories, names, new SharedValues(), pace));
         this.current = new Topology(0, shards.shards());
         this.unverified = current;
-        this.thread = new Thread(this::run, "lockstep-topology-" + NUMBER.incrementAndGet());
-        thread.setDaemon(true);
+        this.structure = TopologyStructure.of(current.shards());
+    }
+
+    private TopologyWatcher started() {
+        seat.begin();
+        if (ownLoop != null) {
+            ownLoop.start();
+        }
+        return this;
     }
 
     /**
@@ -104,11 +110,10 @@ public final class TopologyWatcher implements AutoCloseable {
      * @throws TopologyException if there is none, with what each server answered
      */
     public static TopologyWatcher open(Deployment deployment, ClientResources resources, LongSupplier clock) {
-        TopologyWatcher watcher = new TopologyWatcher(deployment, resources, clock, null);
+        TopologyWatcher watcher = new TopologyWatcher(deployment, resources, clock, Pace.ROUTING, null);
         boolean opened = false;
         try {
-            watcher.thread.start();
-            watcher.awaitPrimary();
+            watcher.started().awaitPrimary();
             opened = true;
             return watcher;
         } finally {
@@ -123,22 +128,11 @@ public final class TopologyWatcher implements AutoCloseable {
      * #problem} says why.
      */
     public static TopologyWatcher openLater(Deployment deployment, ClientResources resources) {
-        TopologyWatcher watcher = new TopologyWatcher(deployment, resources, System::nanoTime, null);
-        watcher.thread.start();
-        return watcher;
+        return new TopologyWatcher(deployment, resources, System::nanoTime, Pace.ROUTING, null).started();
     }
 
-    /**
-     * As {@link #openLater}, for a program that only looks on, and for a long time. It costs far less in a large Redis Cluster, but
-     * learns of a moved slot seconds later, so it cannot route calls.
-     *
-     * @param reports takes each answer of a data node, on the watcher's thread; must not block
-     */
-    public static TopologyWatcher openToMonitor(
-            Deployment deployment, ClientResources resources, Consumer<NodeReport> reports) {
-        TopologyWatcher watcher = new TopologyWatcher(deployment, resources, System::nanoTime, reports);
-        watcher.thread.start();
-        return watcher;
+    static TopologyWatcher onSharedLoop(Deployment deployment, ClientResources resources, Pace pace, WatcherLoop loop) {
+        return new TopologyWatcher(deployment, resources, System::nanoTime, pace, loop).started();
     }
 
     /** Why no primary has ever been verified, for people; empty once one has. */
@@ -155,7 +149,7 @@ public final class TopologyWatcher implements AutoCloseable {
         try {
             first.get(deployment.timeout().toMillis(), TimeUnit.MILLISECONDS);
         } catch (TimeoutException e) {
-            tasks.add(() -> first.completeExceptionally(shards.diagnosis().exception()));
+            seat.execute(() -> first.completeExceptionally(shards.diagnosis().exception()));
         } catch (ExecutionException e) {
             // thrown below, with the caller's stack
         } catch (InterruptedException e) {
@@ -232,7 +226,7 @@ public final class TopologyWatcher implements AutoCloseable {
      */
     public void suspect(NodeAddress node, String why) {
         if (suspects.put(node, why) == null) {
-            tasks.add(() -> {}); // wakes the loop, which asks the suspects
+            seat.execute(() -> {}); // wakes the loop, which asks the suspects
         }
     }
 
@@ -290,31 +284,12 @@ public final class TopologyWatcher implements AutoCloseable {
         return null;
     }
 
-    private void run() {
-        while (!closed) {
-            try {
-                long now = clock.getAsLong();
-                long due = shards.duty(now);
-                publish(now);
-                long longest = monitored ? deployment.heartbeat().toNanos() : LONGEST_WAIT;
-                long wait = Math.max(0, Math.min(Math.min(due, ask(now)) - now, longest));
-                Runnable task = tasks.poll(wait, TimeUnit.NANOSECONDS);
-                if (monitored && task != null) {
-                    Thread.sleep(MONITOR_LINGERS_MILLIS);
-                }
-                for (; task != null; task = tasks.poll()) {
-                    task.run();
-                }
-            } catch (InterruptedException e) {
-                LOG.debug("Interrupted, which only close() does");
-            } catch (RuntimeException e) {
-                LOG.warn("A turn of the topology loop failed; the loop continues", e);
-            } catch (Error e) {
-                LOG.error("Lockstep has stopped watching the topology", e);
-                first.completeExceptionally(e);
-                throw e;
-            }
-        }
+    /** Returns the nanoseconds until the next turn. */
+    private long turn() {
+        long now = clock.getAsLong();
+        long due = shards.duty(now);
+        publish(now);
+        return Math.max(0, Math.min(Math.min(due, ask(now)), now + pace.longestWait()) - now);
     }
 
     /** Has the suspects probed. Returns when to call again; a node that is suspected before then waits for that round. */
@@ -341,7 +316,8 @@ public final class TopologyWatcher implements AutoCloseable {
         sentinels = shards.sentinels();
         Topology before = current;
         List<Shard> seen = shards.shards();
-        boolean changed = !TopologyStructure.of(before.shards()).equals(TopologyStructure.of(seen));
+        TopologyStructure present = TopologyStructure.of(seen);
+        boolean changed = !present.equals(structure);
         Topology after = new Topology(before.version() + (changed ? 1 : 0), seen);
         if (before.version() == 0 && !shards.verified(now)) {
             Diagnosis diagnosis = shards.diagnosis();
@@ -355,6 +331,7 @@ public final class TopologyWatcher implements AutoCloseable {
         }
         problem = "";
         current = after;
+        structure = present;
         if (changed) {
             LOG.debug("{}", after);
             for (TopologyListener listener : listeners) {
@@ -373,24 +350,18 @@ public final class TopologyWatcher implements AutoCloseable {
     public void close() {
         if (!closed) {
             closed = true;
-            tasks.add(() -> {});
-            if (Thread.currentThread() != thread) {
-                join();
+            seat.leave();
+            if (ownLoop != null) {
+                ownLoop.close();
             }
+            first.completeExceptionally(
+                    new TopologyException(TopologyException.Kind.UNREACHABLE, "Closed while connecting"));
             CompletableFuture.allOf(
                             client.shutdownAsync(0, 0, TimeUnit.MILLISECONDS),
                             sentinelClient.shutdownAsync(0, 0, TimeUnit.MILLISECONDS))
                     .orTimeout(2, TimeUnit.SECONDS)
                     .exceptionally(e -> null)
                     .join();
-        }
-    }
-
-    private void join() {
-        try {
-            thread.join(2000);
-        } catch (InterruptedException e) {
-            Thread.currentThread().interrupt();
         }
     }
 }

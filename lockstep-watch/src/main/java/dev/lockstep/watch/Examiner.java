@@ -46,6 +46,7 @@ final class Examiner {
 
     private volatile List<Issue> present;
     private volatile List<Issue> setUp;
+    private volatile List<Issue> issues;
     private volatile boolean examined;
     private volatile long presentAt;
     private volatile long setUpAt;
@@ -65,6 +66,7 @@ final class Examiner {
         this.observation = observation;
         this.present = stored.present();
         this.setUp = stored.setUp();
+        this.issues = together(present, setUp);
         this.threads = threads;
         this.clock = clock;
         this.done = done;
@@ -101,11 +103,13 @@ final class Examiner {
     private void examine(boolean withSetUp) {
         try {
             present = Issue.following(present, observation.settledSnapshot().findings(), clock.millis());
+            issues = together(present, setUp);
             examined = true;
             done.run();
             // The rules about the set-up would take a missing primary for a missing setting.
             if (withSetUp && hasPrimaries()) {
                 setUp = Issue.following(setUp, withThoseOfSilent(observation.setUpFindings()), clock.millis());
+                issues = together(present, setUp);
                 setUpAt = clock.millis();
             }
         } catch (RuntimeException e) {
@@ -151,7 +155,12 @@ final class Examiner {
         return examined;
     }
 
+    /** Worst first. */
     List<Issue> issues() {
+        return issues;
+    }
+
+    private static List<Issue> together(List<Issue> present, List<Issue> setUp) {
         return Issue.worstFirst(Stream.concat(present.stream(), setUp.stream()).toList());
     }
 

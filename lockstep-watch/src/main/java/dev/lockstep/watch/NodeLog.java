@@ -3,15 +3,14 @@ package dev.lockstep.watch;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.Role;
 import java.util.ArrayList;
-import java.util.Comparator;
 import java.util.List;
-import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /** The recent answers of one data node, which turn its offsets into times. Times are milliseconds since 1970. Thread-safe. */
 final class NodeLog {
 
     private static final int MOST_SAMPLES = 64;
+    private static final int THINNED = 48;
 
     /** A node is asked many times a second during a failover. Those answers must not push the older ones out. */
     private static final long SPACING = 500;
@@ -50,18 +49,25 @@ final class NodeLog {
         }
         samples.add(new Sample(asked, now, position.offset()));
         if (samples.size() > MOST_SAMPLES) { // thinned and not cut off, so that a lag of hours is still known
-            samples.remove(mostCrowded(now));
+            while (samples.size() > THINNED) {
+                samples.remove(mostCrowded(now));
+            }
         }
     }
 
     /** The sample whose neighbours are closest to each other, in relation to their age. */
     private int mostCrowded(long now) {
-        return IntStream.range(1, samples.size() - 2 - RATE_INTERVALS)
-                .boxed()
-                .min(Comparator.comparingDouble(
-                        i -> (double) (samples.get(i + 1).answered - samples.get(i - 1).answered)
-                                / (now - samples.get(i).answered)))
-                .orElseThrow();
+        int found = 1;
+        double least = Double.MAX_VALUE;
+        for (int i = 1; i < samples.size() - 2 - RATE_INTERVALS; i++) {
+            double gap = samples.get(i + 1).answered - samples.get(i - 1).answered;
+            double relative = gap / (now - samples.get(i).answered);
+            if (relative < least) {
+                found = i;
+                least = relative;
+            }
+        }
+        return found;
     }
 
     /** A copy that later answers leave alone. */
@@ -96,11 +102,11 @@ final class NodeLog {
 
     /** For how long, at least, this primary has had data beyond an offset that a replica reported at a moment. */
     synchronized long lagOf(long offset, long at) {
-        return samples.stream()
-                .filter(sample -> sample.offset > offset)
-                .mapToLong(sample -> Math.max(0, at - sample.answered))
-                .findFirst()
-                .orElse(0);
+        long lag = 0;
+        for (int i = samples.size() - 1; i >= 0 && samples.get(i).offset > offset; i--) {
+            lag = Math.max(0, at - samples.get(i).answered);
+        }
+        return lag;
     }
 
     /** The latest moment at which the node is known to have had nothing beyond the offset; null if there is none. */

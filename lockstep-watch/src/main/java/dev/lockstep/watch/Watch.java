@@ -211,7 +211,9 @@ public final class Watch implements AutoCloseable {
 
     private void tell(String name, List<Issue> issues, long events, Supplier<Stored> content, long now) {
         List<Issue> before = Objects.requireNonNull(told.put(name, issues));
-        Alarm.between(name, before, issues, alarmOn, now).forEach(alarms::raise);
+        if (!issues.equals(before)) {
+            Alarm.between(name, before, issues, alarmOn, now).forEach(alarms::raise);
+        }
         saver.offer(name, List.of(events, issues.stream().map(Issue::identity).toList()), content, now);
     }
 
@@ -254,7 +256,6 @@ public final class Watch implements AutoCloseable {
         publish();
         saver.close();
         store.close();
-        deployments.keySet().forEach(each -> each.observation.close());
         observatory.close();
         alarms.close();
     }

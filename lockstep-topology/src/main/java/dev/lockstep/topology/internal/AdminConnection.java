@@ -149,6 +149,11 @@ public final class AdminConnection {
         return connection().thenCompose(open -> dispatch(open.async(), output, words));
     }
 
+    /** Sends a command whose reply is one text. */
+    public static CompletableFuture<String> text(RedisAsyncCommands<String, String> commands, String... words) {
+        return dispatch(commands, new TextOutput(), words);
+    }
+
     /** Sends a command for which Lettuce has no method. */
     public static <T> CompletableFuture<T> dispatch(
             RedisAsyncCommands<String, String> commands, CommandOutput<String, String, T> output, String... words) {
@@ -249,7 +254,12 @@ public final class AdminConnection {
 
         @Override
         public void set(@Nullable ByteBuffer bytes) {
-            output = bytes == null ? "" : UTF8.decodeValue(bytes);
+            if (bytes != null) {
+                // Copied first, since a decoder reads a network buffer byte by byte. INFO and CLUSTER NODES are long.
+                byte[] text = new byte[bytes.remaining()];
+                bytes.get(text);
+                output = new String(text, StandardCharsets.UTF_8);
+            }
         }
 
         @Override

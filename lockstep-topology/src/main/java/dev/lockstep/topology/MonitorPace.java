@@ -1,0 +1,86 @@
+package dev.lockstep.topology;
+
+import java.time.Duration;
+import java.util.Collection;
+import java.util.List;
+import java.util.function.Consumer;
+import java.util.function.LongSupplier;
+
+/**
+ * The pace of a {@link TopologyMonitor}. All polls fall on the same moments, so that one turn serves them all.
+ *
+ * <p>The nodes of a Redis Cluster report their slot maps one after the other, and all of them after a change. Every map lists every
+ * node, so reading each map once a second would cost the square of the cluster's size.
+ */
+final class MonitorPace implements Pace {
+
+    private static final long TURN = Duration.ofSeconds(1).toNanos();
+
+    /** While slots move, the maps change all the time. A cluster of 200 nodes is then read every 10 seconds. */
+    private static final long REST_PER_NODE = Duration.ofMillis(50).toNanos();
+
+    private final long heartbeat;
+    private final LongSupplier stalled;
+    private final Consumer<NodeReport> reports;
+
+    private int next;
+    private long turnAt;
+    private long roundAt;
+    private boolean outdated;
+
+    /** @param stalled see {@link Stalls#total} */
+    MonitorPace(Duration heartbeat, LongSupplier stalled, Consumer<NodeReport> reports, long now) {
+        this.heartbeat = heartbeat.toNanos();
+        this.stalled = stalled;
+        this.reports = reports;
+        this.turnAt = now;
+        this.roundAt = now;
+    }
+
+    @Override
+    public long longestWait() {
+        return heartbeat;
+    }
+
+    @Override
+    public long nextPoll(long last, long interval) {
+        return last - Math.floorMod(last, interval) + interval;
+    }
+
+    /** A stall of this process is no fault of the servers. If they counted as late, the urgent polls would prolong the stall. */
+    @Override
+    public long excused() {
+        return stalled.getAsLong();
+    }
+
+    @Override
+    public void wantMaps(Collection<NodeProbe> probes, boolean changed, long now) {
+        choose(List.copyOf(probes), changed, now).forEach(NodeProbe::wantMap);
+    }
+
+    /** The nodes that report their maps next. */
+    <T> List<T> choose(List<T> nodes, boolean changed, long now) {
+        outdated |= changed;
+        if (outdated && now - roundAt >= REST_PER_NODE * nodes.size()) {
+            outdated = false;
+            roundAt = now;
+            return nodes;
+        }
+        if (now - turnAt >= TURN && !nodes.isEmpty()) {
+            turnAt = now;
+            next = (next + 1) % nodes.size();
+            return List.of(nodes.get(next));
+        }
+        return List.of();
+    }
+
+    @Override
+    public boolean countsChanges() {
+        return true;
+    }
+
+    @Override
+    public void answered(NodeReport report) {
+        reports.accept(report);
+    }
+}
