@@ -15,13 +15,13 @@ Then it prints what to add to the server's arguments: nothing, or --replicaof HO
   --data PATH            Where this server keeps its data: its appendonlydir, its appendonly.aof or its dump.rdb
   --wait SECONDS         How long to wait in all; default 60
   --timeout SECONDS      How long to wait for one answer; default 2
-  --first                At the very first start: start the server instead of ending with 4
+  --first                For the primary, at the very first start: start it after the wait instead of ending with 4
   --user NAME            The ACL user of the data servers. The password is in REDISCLI_AUTH
   --sentinel-user NAME   The ACL user of the sentinels. The password is in REDIS_SENTINEL_PASSWORD
   --tls, --cacert FILE, --cert FILE, --key FILE    As for redis-cli
   --cli FILE             The redis-cli or valkey-cli; by default the one on the PATH
 
-Exit codes: 0 the server may start. 2 wrong usage. 3 another server holds the data and has not taken over; if that is a replica,
+Exit codes: 0 the server may start. 2 wrong usage. 3 another server holds the data and has not taken over; if a replica can be promoted,
 the output is its HOST PORT. 4 servers that may hold the data do not answer. 5 a server refuses the guard."
 }
 
@@ -57,8 +57,11 @@ addresses() {
   list=''
   IFS=",$blanks"
   for word in $2; do
-    case $word in \[*\]:*) word=${word#?} && word=${word%%\]*}${word#*\]} ;; esac
-    case $word in *@* | */*) misuse "$1 takes HOST:PORT, not a URI. The password belongs in REDISCLI_AUTH." ;; esac
+    case $word in
+      *@* | */*) misuse "$1 takes HOST:PORT, not a URI. The password belongs in REDISCLI_AUTH." ;;
+      \[*\]:*) word=${word#?} && word=${word%%\]*}${word#*\]} ;;
+      *:*:*) misuse "$1 takes an IPv6 address in brackets and with a port, such as [fd00::1]:6379; got '$word'." ;;
+    esac
     is_address "$word" || misuse "$1 takes HOST:PORT, such as 10.0.0.1:6379; got '$word'."
     list="$list $word"
   done
@@ -212,14 +215,12 @@ look() {
   field master_port
   above=$above:$value
   field slave_repl_offset
-  case $holds:$reply in
-    *master_link_status:up*) attached="$attached $1" ;;
-    keys:* | loading:*) detached="$detached $1,$holds,$history,${value:-0},$above" ;;
-  esac
+  case $holds:$reply in keys:*master_link_status:up*) holds=linked ;; esac
+  case $holds in keys | linked | loading) replicas="$replicas $1,$holds,$history,${value:-0},$above" ;; esac
   if is_address "$above"; then look "$above"; fi
 }
 
-# split RECORD: sets the fields of an entry of primaries or detached. The fourth is a run id, or an offset.
+# split RECORD: sets the fields of an entry of primaries or replicas. The fourth is a run id, or an offset.
 split() {
   IFS=,
   # shellcheck disable=SC2086  # its fields
@@ -230,17 +231,19 @@ split() {
 
 # find_holder HISTORIES: sets holder to the most advanced replica that has data, of none of these histories, and has lost its primary.
 # That primary may be this server under any name, so the replica would copy whatever this server has.
+# Sets unsure if it is too early to name a replica to promote.
 find_holder() {
-  holder='' holder_loads='' furthest=-1
-  for record in $detached; do
+  furthest=-1
+  for record in $replicas; do
     split "$record"
     ! among "$above" "$alive" || continue
     case +$1+ in *"+$history+"*) continue ;; esac
-    if [ "$holds" = loading ]; then
-      holder=$address holder_loads=yes
-      return
-    fi
-    [ "$mark" -le "$furthest" ] || holder=$address furthest=$mark
+    case $holds in
+      loading) unsure="The replica $address is loading its data." ;;
+      # A replica notices late that the machine of its primary has gone down.
+      linked) unsure="The replica $address holds the data, and still reports a link to its primary $above." ;;
+      *) [ "$mark" -le "$furthest" ] || holder=$address furthest=$mark ;;
+    esac
   done
 }
 
@@ -298,34 +301,39 @@ choose_primary() {
   done
 }
 
-# verdict CODE TEXT [NEXT STEP]
-verdict() { code=$1 text=$2 advice=${3:-}; }
+# verdict CODE TEXT [NEXT STEP [REPLICA TO PROMOTE]]
+verdict() { code=$1 text=$2 advice=${3:-} promote=${4:-}; }
 
-# The verdict when there is no primary to follow. Only a server that finds all others empty may start without its data.
+too_early() { verdict 3 "$1" "Run the guard again. If nothing changes, see what 'lockstep doctor' says."; }
+
+# judge_alone ADVICE COMMAND: there is no primary to follow. Only a server that finds all others empty may start without its data.
 judge_alone() {
   find_holder ''
+  for record in $primaries; do
+    split "$record"
+    case $holds in
+      # A replica in a cluster calls itself a primary until it has loaded its data.
+      loading) unsure="$address is loading its data." ;;
+      keys) unsure="$address is a primary with data, but the ${sentinels:+sentinels}${nodes_file:+other nodes} do not name it." ;;
+    esac
+  done
   # shellcheck disable=SC2016  # the quotes are for whoever pastes the line
   certificates="${cacert:+ --cacert '$cacert'}${cert:+ --cert '$cert'}${key:+ --key '$key'}"
   if [ "$own" = log ]; then
-    holder=''
     verdict 0 "This server has its data in $data, and starts as configured.${refused:+ But these refuse the guard: $refused}"
   elif [ -n "$refused" ]; then
     verdict 5 "Cannot ask ${refused% }." "Check REDISCLI_AUTH, REDIS_SENTINEL_PASSWORD, the users and the options for TLS."
-  elif [ -n "$holder_loads" ]; then
-    verdict 3 "The replica $holder is loading its data." "Run the guard again when it has finished."
+  elif [ -n "$unsure" ]; then
+    too_early "$unsure"
   elif [ -n "$holder" ]; then
     verdict 3 "The replica $holder holds the data, and has not taken over.${own:+ The snapshot $data may be older.}" \
-      "$1 ${cli##*/} -h ${holder%:*} -p ${holder##*:}${tls:+ --tls}$certificates $2"
+      "$1 ${cli##*/} -h ${holder%:*} -p ${holder##*:}${tls:+ --tls}$certificates $2" "$holder"
   elif [ -n "$busy" ]; then
-    verdict 3 "Cannot tell yet what these hold: ${busy% }." "Run the guard again when they answer."
-  elif [ -n "$3" ]; then
-    verdict 3 "$3" "See what 'lockstep doctor' says of the sentinels."
-  elif [ -n "$own" ]; then
-    verdict 0 "No other server answers with data. This server has a snapshot in $data, and starts as configured."
-  elif [ -n "$silent" ] || [ -z "$alive" ]; then
+    too_early "Cannot tell yet what these hold: ${busy% }."
+  elif [ -n "$silent" ] || [ -z "$alive$own" ]; then
     verdict 4 "No other server answers with data.${silent:+ These may hold it: ${silent% }.}" \
-      "Start the server that has the data. If none has, as at the very first start, add --first.
-If one of these is this server, add it with --self."
+      "Start the server that has the data. If none has, as at the very first start, add --first on the primary only.
+If one of these is this server, add it with --self. If they are running, check whether they need --tls."
   else
     verdict 0 "No other server would lose data. This server starts as configured."
   fi
@@ -338,25 +346,20 @@ judge_group() {
   for member in $members; do look "$member"; done
   choose_primary
   if [ -z "$chosen" ] || { [ "$voters" = 0 ] && [ -n "$unasked" ]; }; then
-    pending=''
-    for record in $primaries; do
-      split "$record"
-      case $holds in keys | loading) pending="$address is a primary with data, but the sentinels do not name it." ;; esac
-    done
-    [ -z "$attached" ] || pending=${pending:-"These replicas follow a primary that the guard cannot follow:$attached."}
     judge_alone "${sentinels:+If the sentinels cannot promote it, see what 'lockstep doctor' says. }To promote it yourself:" \
-      'REPLICAOF NO ONE' "$pending"
+      'REPLICAOF NO ONE'
     return
   fi
   split "$chosen"
   primary=$address primary_holds=$holds
   find_holder "$history"
   if [ -n "$rival" ]; then
-    holder=''
     verdict 3 "Both $primary and $rival are primaries with data." "Decide which one stays primary: 'lockstep doctor' shows how."
+  elif [ -n "$unsure" ]; then
+    too_early "$unsure"
   elif [ -n "$holder" ]; then
     verdict 3 "The replica $holder holds data that the primary $primary has not taken over." \
-      "Promote that replica, or make it follow $primary if its data may go."
+      "Promote that replica, or make it follow $primary if its data may go." "$holder"
   elif [ -n "$own" ] && [ "$primary_holds" = nothing ]; then
     verdict 3 "The primary $primary is empty, and this server has data in $data, which it would lose as a replica." \
       "Stop that primary, or move the files away if the data may go."
@@ -435,7 +438,7 @@ judge_cluster() {
   # The slots have another owner, which the silent replicas will follow.
   [ "$views" = 0 ] || [ -n "$owner" ] || silent=''
   [ -z "$answered" ] || alive="$alive cluster"
-  judge_alone "If no majority of the primaries is left to elect it, promote it yourself:" 'CLUSTER FAILOVER TAKEOVER' ''
+  judge_alone "If no majority of the primaries is left to elect it, promote it yourself:" 'CLUSTER FAILOVER TAKEOVER'
 }
 
 stop_clock() {
@@ -523,21 +526,25 @@ done
 
 said=''
 while :; do
-  looked='' alive='' answered='' primaries='' attached='' detached='' silent='' busy='' refused='' arguments=''
+  looked='' alive='' answered='' primaries='' replicas='' holder='' unsure='' silent='' busy='' refused='' arguments=''
   if [ -n "$nodes_file" ]; then judge_cluster; else judge_group; fi
   case $code in 0 | 5) break ;; esac
   { [ "$patience" -gt 0 ] && kill -0 "$clock" 2> /dev/null; } || break
-  [ "$text" = "$said" ] || say "$text Waiting, for $patience s in all.${holder:+ $advice}"
+  [ "$text" = "$said" ] || say "$text Waiting, for $patience s in all.${promote:+ $advice}"
   said=$text
   sleep 1
 done
 stop_clock
 
-if [ "$code" = 4 ] && [ -n "$first" ]; then verdict 0 "$text This server starts as configured, because of --first."; fi
+# Only after the wait: a snapshot may be much older than what a silent replica holds.
+case $code:$own:$first in
+  4:snapshot:*) verdict 0 "$text This server has a snapshot in $data, and starts as configured." ;;
+  4:*:yes) verdict 0 "$text This server starts as configured, because of --first." ;;
+esac
 if [ "$code" != 0 ]; then
   say "This server must not start. $text"
   say "$advice"
-  [ "$code" != 3 ] || [ -z "$holder" ] || [ -n "$holder_loads" ] || printf '%s %s\n' "${holder%:*}" "${holder##*:}"
+  [ -z "$promote" ] || printf '%s %s\n' "${promote%:*}" "${promote##*:}"
   exit "$code"
 fi
 say "$text"

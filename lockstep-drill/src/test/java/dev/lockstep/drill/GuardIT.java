@@ -16,6 +16,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -124,7 +125,7 @@ class GuardIT {
             replica.restartEmpty(List.of("--replicaof", "no", "one"));
             guard(options + log).with(3, "which it would lose as a replica");
             replica.kill();
-            guard(options + snapshot).with(0, "has a snapshot");
+            guard(options + snapshot + " --wait 2").with(0, "has a snapshot").with(0, "Waiting");
             guard(options + "empty.rdb").with(4, "may hold it");
         }
     }
@@ -205,9 +206,59 @@ class GuardIT {
     }
 
     @Test
+    void waitsInAClusterForAReplicaThatIsStillLinkedOrLoading() throws Exception {
+        LocalRedis plan = LocalRedis.cluster()
+                .password(SECRET)
+                .config("cluster-replica-no-failover", "yes")
+                .config("appendonly", "no")
+                .config("rdbcompression", "no")
+                .config("key-load-delay", "100000")
+                .config("loading-process-events-interval-bytes", "1024");
+        try (LocalDeployment redis = DrillIT.started(plan)) {
+            LocalServer primary = redis.primary(SlotHash.getSlot("key"));
+            LocalServer replica = redis.replicas(primary).get(0);
+            String options = "--wait 0 --self " + address(primary) + " --cluster "
+                    + redis.directory().resolve(primary.name()).resolve("nodes.conf");
+            primary.command("EVAL", "for i = 1, 900 do redis.call('SETBIT', '{key}' .. i, 9999, 1) end", "1", "key");
+            until(() -> String.valueOf(replica.command("INFO")).contains("db0:keys=900,"));
+
+            // To its replica, a frozen primary looks like one whose machine has gone down.
+            primary.pause();
+            assertThat(guard(options + " --timeout 3")
+                            .with(3, "still reports a link")
+                            .out())
+                    .isEmpty();
+            primary.kill();
+            replica.command("SAVE");
+            replica.kill();
+            CompletableFuture<Void> loaded = CompletableFuture.runAsync(replica::restart);
+            until(() -> guard(options).code() != 4);
+            assertThat(guard(options).with(3, "is loading its data").out()).isEmpty();
+            replica.command("CONFIG", "SET", "key-load-delay", "0");
+            loaded.get(60, SECONDS);
+        }
+    }
+
+    @Test
+    void followsNeitherOfTwoPrimariesWithData() throws Exception {
+        try (LocalDeployment redis = DrillIT.started(pair().replicas(2))) {
+            LocalServer primary = redis.primary();
+            List<LocalServer> replicas = redis.replicas();
+            String options = "--wait 0 " + among(primary, replicas.get(0)) + " --peer " + address(replicas.get(1));
+            primary.kill();
+            for (LocalServer replica : replicas) {
+                replica.command("REPLICAOF", "NO", "ONE");
+                replica.command("SET", "key", "value");
+            }
+            assertThat(guard(options).with(3, "are primaries with data").out()).isEmpty();
+        }
+    }
+
+    @Test
     void saysWhatIsWrongWithItsOptions() throws Exception {
         guard("").with(2, "Name this server with --self");
         guard("--self 127.0.0.1").with(2, "takes HOST:PORT");
+        guard("--self ::1").with(2, "in brackets");
         guard("--peer 'redis://:" + SECRET + "@127.0.0.1:1'").with(2, "not a URI");
         guard("--password '" + SECRET + "'").with(2, "Put it in REDISCLI_AUTH");
         guard("--wait 1m").with(2, "whole seconds");
