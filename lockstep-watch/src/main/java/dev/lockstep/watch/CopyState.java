@@ -33,6 +33,11 @@ public record CopyState(
     /** The path at which {@code sync} serves it. */
     static final String PATH = "/api/v1/copy";
 
+    /** Checks that what every release tells is there. */
+    public CopyState {
+        Json.required(from, to, phase);
+    }
+
     /**
      * The result of comparing source and target.
      *
@@ -47,5 +52,16 @@ public record CopyState(
             String verdict,
             long keys,
             long different,
-            @Nullable String example) {}
+            @Nullable String example) {
+
+        /** Checks that what every release tells is there. */
+        public Comparison {
+            Json.required(at, verdict);
+        }
+
+        /** If it failed, its figures say nothing about the keys. */
+        boolean failed() {
+            return verdict.equals("failed");
+        }
+    }
 }

@@ -29,6 +29,10 @@ record Event(
     static final String ANSWERS = "answers";
     static final String FULL_COPY = "full-copy";
 
+    Event {
+        Json.required(at, kind, shard, server);
+    }
+
     static Event of(long at, String kind, String shard, String server) {
         return new Event(Instant.ofEpochMilli(at), kind, shard, server, null, null, null, null);
     }

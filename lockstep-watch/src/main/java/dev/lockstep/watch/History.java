@@ -13,6 +13,7 @@ import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.stream.Collectors;
 
 /** The past of one deployment: the states of its nodes, its events, and its lag. Bounded by time and by count. Thread-safe. */
 final class History {
@@ -23,6 +24,10 @@ final class History {
 
     /** For how long a node was in one state. Times are milliseconds since 1970, as everywhere in this class. */
     record Span(String shard, String address, String state, long from, long to) {
+
+        Span {
+            Json.required(shard, address, state);
+        }
 
         Span until(long end) {
             return new Span(shard, address, state, from, end);
@@ -35,6 +40,14 @@ final class History {
     /** What outlasts a restart. */
     record Saved(List<Span> spans, List<Event> events, Map<Range, List<Lag>> lag) {
         static final Saved EMPTY = new Saved(List.of(), List.of(), Map.of());
+
+        Saved {
+            spans = List.copyOf(spans);
+            events = List.copyOf(events);
+            lag = lag.entrySet().stream()
+                    .filter(range -> range.getKey() != null) // a range of a newer release
+                    .collect(Collectors.toUnmodifiableMap(Map.Entry::getKey, range -> List.copyOf(range.getValue())));
+        }
     }
 
     /** The JSON of one range. */
@@ -71,7 +84,9 @@ final class History {
 
     /** Notes a node's present state, and returns the span that it was in until now. For a new node that is the one which begins. */
     synchronized Span state(String shard, String address, String state, long now) {
-        Span before = open.get(address);
+        // A span cannot have begun in the future. It seems so after the clock was set back.
+        Span before = open.computeIfPresent(
+                address, (same, span) -> span.from > now ? new Span(span.shard, address, span.state, now, now) : span);
         if (before != null && before.state.equals(state) && before.shard.equals(shard)) {
             return before;
         }
@@ -146,7 +161,7 @@ final class History {
     synchronized Saved saved(long now) {
         Map<Range, List<Lag>> steps = new EnumMap<>(Range.class);
         lag.forEach((range, each) -> steps.put(range, List.copyOf(each)));
-        return new Saved(spans(now), List.copyOf(events), steps);
+        return new Saved(spans(now), events, steps);
     }
 
     private List<Span> spans(long now) {
@@ -160,11 +175,11 @@ final class History {
         Map<String, Picture.Lane> lanes = new LinkedHashMap<>();
         for (Span span : spans(now)) {
             boolean isBlip = !span.state.equals(NodeState.FULL_COPY) && span.to < now && span.to - span.from < 100;
-            if (span.to >= from && !isBlip) {
+            if (span.to >= from && span.from <= now && !isBlip) {
                 Picture.Lane known = lanes.get(span.address);
                 List<Picture.Part> parts = known == null ? new ArrayList<>() : known.spans;
                 parts.add(new Picture.Part(
-                        Instant.ofEpochMilli(Math.max(from, span.from)), Instant.ofEpochMilli(span.to), span.state));
+                        Instant.ofEpochMilli(Math.max(from, span.from)), Instant.ofEpochMilli(Math.min(now, span.to)), span.state));
                 // The latest name counts: a cluster's shard is named after the node that led it when this process
                 // started.
                 lanes.put(span.address, new Picture.Lane(span.shard, span.address, parts));
@@ -178,7 +193,7 @@ final class History {
                         .sorted(Comparator.comparing(Picture.Lane::shard).thenComparing(Picture.Lane::address))
                         .toList(),
                 lag.getOrDefault(range, new ArrayDeque<>()).stream()
-                        .filter(step -> step.at >= from)
+                        .filter(step -> step.at >= from && step.at <= now)
                         .map(step -> new Picture.Point(Instant.ofEpochMilli(step.at), step.millis))
                         .toList(),
                 range.step(),

@@ -17,10 +17,10 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.UUID;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import tools.jackson.core.JacksonException;
-import tools.jackson.databind.DeserializationFeature;
 
 /** The folder with one file for each deployment and copy. A file is replaced whole, so a crash leaves the one before. */
 final class HistoryStore implements AutoCloseable {
@@ -38,6 +38,12 @@ final class HistoryStore implements AutoCloseable {
     record Stored(int format, History.Saved history, List<Issue> present, List<Issue> setUp) {
 
         static final Stored EMPTY = of(History.Saved.EMPTY, List.of(), List.of());
+
+        Stored {
+            Json.required(history);
+            present = List.copyOf(present);
+            setUp = List.copyOf(setUp);
+        }
 
         static Stored of(History.Saved history, List<Issue> present, List<Issue> setUp) {
             return new Stored(FORMAT, history, present, setUp);
@@ -85,27 +91,31 @@ final class HistoryStore implements AutoCloseable {
     Stored load(String name) {
         Path file = file(name);
         try {
-            byte[] bytes = Files.readAllBytes(file);
-            try {
-                Header header = Json.MAPPER.readValue(bytes, Header.class);
-                if (header != null && header.format > FORMAT) {
-                    throw new IOException("it has format " + header.format + " of a newer release, expected " + FORMAT);
-                }
-                Stored stored = Json.MAPPER
-                        .readerFor(Stored.class)
-                        .with(DeserializationFeature.FAIL_ON_MISSING_CREATOR_PROPERTIES)
-                        .readValue(bytes);
-                return stored == null ? Stored.EMPTY : stored;
-            } catch (JacksonException damaged) {
+            Stored stored = parse(Files.readAllBytes(file));
+            if (stored == null) {
                 Path aside = Files.move(file, Path.of(file + ".damaged"), REPLACE_EXISTING);
                 LOG.warn("The history of {} is damaged, and begins anew. The file is now {}", name, aside);
                 return Stored.EMPTY;
             }
+            return stored;
         } catch (NoSuchFileException none) {
             return Stored.EMPTY;
         } catch (IOException e) {
             throw new UncheckedIOException(
                     "Cannot read " + file + " (" + e.getMessage() + "). Name another folder with --history", e);
+        }
+    }
+
+    /** Null if the bytes are damaged. */
+    private static @Nullable Stored parse(byte[] bytes) throws IOException {
+        try {
+            Header header = Json.MAPPER.readValue(bytes, Header.class);
+            if (header != null && header.format > FORMAT) {
+                throw new IOException("it has format " + header.format + " of a newer release, expected " + FORMAT);
+            }
+            return Json.MAPPER.readValue(bytes, Stored.class);
+        } catch (JacksonException damaged) {
+            return null;
         }
     }
 

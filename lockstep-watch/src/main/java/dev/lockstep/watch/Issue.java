@@ -25,6 +25,10 @@ record Issue(
 
     private static final List<String> HEALTH = List.of("ok", "warn", "error");
 
+    Issue {
+        Json.required(code, where, seen, matters, cure, since, levelOf(severity));
+    }
+
     /** The findings as issues, one for each identity. An issue that held before keeps its beginning. */
     static List<Issue> following(List<Issue> before, List<Finding> findings, long now) {
         Map<List<String>, Instant> since = new LinkedHashMap<>();
@@ -84,6 +88,10 @@ record Issue(
     }
 
     Severity level() {
+        return levelOf(severity);
+    }
+
+    private static Severity levelOf(String severity) {
         return Severity.valueOf(severity.toUpperCase(Locale.ROOT));
     }
 }

@@ -7,12 +7,14 @@ import dev.lockstep.watch.HistoryStore.Stored;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
 
 class HistoryTest {
@@ -48,7 +50,7 @@ class HistoryTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"", "{\"format\":1,\"hist", "{\"format\":1}", "[]"})
+    @ValueSource(strings = {"", "{\"format\":1,\"hist", "{\"format\":1}", "[]", "null"})
     void aDamagedFileIsSetAside(String content) throws IOException {
         try (HistoryStore store = new HistoryStore(folder)) {
             store.save("shop", Stored.EMPTY);
@@ -56,6 +58,61 @@ class HistoryTest {
             assertThat(store.load("shop")).isEqualTo(Stored.EMPTY);
             assertThat(Path.of(file + ".damaged")).hasContent(content);
         }
+    }
+
+    /** Never change the sample: it stands for the files that users have. */
+    private static String sample() throws IOException {
+        return Files.readString(Path.of("src/test/resources/dev/lockstep/watch/history-format-1.json"));
+    }
+
+    private Stored opened(String content) throws IOException {
+        try (HistoryStore store = new HistoryStore(folder)) {
+            store.save("shop", Stored.EMPTY);
+            Files.writeString(file(), content);
+            return store.load("shop");
+        }
+    }
+
+    @Test
+    void format1OpensAlsoWithFewerOrMoreFields() throws IOException {
+        Stored stored = opened(sample());
+        assertThat(file()).hasFileName("shop-fb54f3c5.json");
+        assertThat(stored.history().spans()).extracting(History.Span::state).containsExactly("primary", "no-answer");
+        assertThat(stored.history().events()).extracting(Event::outageMillis).containsExactly(2310L);
+        assertThat(stored.history().lag()).containsOnlyKeys(Range.values());
+        assertThat(Watching.codes(stored.present())).containsExactly("replica-down");
+        assertThat(Watching.codes(stored.setUp())).containsExactly("few-sentinels");
+
+        assertThat(opened(sample().replaceAll(",\"\\w+\":null", ""))).isEqualTo(stored);
+        assertThat(opened(sample().replace("{", "{\"LATER\":[],"))).isEqualTo(stored);
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            "severity":"warn"     | "severity":"warm"
+            "code":"replica-down" | "code":null
+            "present":[           | "present":[null,
+            "spans":[             | "spans":[null,
+            "HOUR":[              | "HOUR":[null,
+            "state":"primary"     | "state":null
+            "kind":"failover"     | "kind":null
+            """)
+    void aFileWithAnImpossibleValueIsDamaged(String good, String bad) throws IOException {
+        assertThat(opened(sample().replace(good, bad))).isEqualTo(Stored.EMPTY);
+    }
+
+    @Test
+    void thePictureGoesOnAfterTheClockIsSetBack() {
+        History history = new History(History.Saved.EMPTY);
+        long now = 10_000_000;
+        history.state("shard", "node", "replica", now + 3_000_000);
+        history.state("shard", "node", "primary", now + 3_600_000);
+        history.lag(7, now + 3_600_000);
+        history.state("shard", "node", "primary", now);
+        History.Picture picture = history.picture(Range.HOUR, now + 1_000);
+        assertThat(picture.nodes().get(0).spans())
+                .containsExactly(new History.Picture.Part(Instant.ofEpochMilli(now), picture.to(), "primary"));
+        assertThat(picture.lag()).isEmpty();
     }
 
     @Test
