@@ -18,7 +18,7 @@ public final class Access {
     private static final Pattern ADDRESS = Pattern.compile("(?:(\\[[^\\]]+]|[^:/\\s]*):)?(\\d{1,5})");
     private static final Pattern THIS_MACHINE = Pattern.compile("(localhost|127(\\.\\d{1,3}){3}|\\[::1])(:\\d+)?");
     private static final Pattern TOKEN = Pattern.compile("[!-~]{16,512}");
-    private static final int LAST_PORT = 65_535;
+    static final int LAST_PORT = 65_535;
 
     private final InetSocketAddress address;
     private final @Nullable String token;

@@ -2,7 +2,6 @@ package dev.lockstep.watch;
 
 import java.io.IOException;
 import java.io.OutputStream;
-import java.net.HttpURLConnection;
 import java.net.URI;
 import java.time.Duration;
 import java.util.Map;
@@ -50,7 +49,8 @@ sealed interface AlarmReceiver {
                 }
             } finally {
                 var children = process.descendants().toList();
-                process.destroyForcibly();
+                // By its handle, because the process would wait to close its input while a child blocks the feed.
+                process.toHandle().destroyForcibly();
                 children.forEach(ProcessHandle::destroyForcibly);
             }
         }
@@ -76,7 +76,7 @@ sealed interface AlarmReceiver {
                 String failure;
                 boolean mayPass = true;
                 try {
-                    int status = post(Json.MAPPER.writeValueAsBytes(alarm));
+                    int status = Http.post(uri, Json.MAPPER.writeValueAsBytes(alarm), TIMEOUT);
                     if (status / 100 == 2) {
                         return;
                     }
@@ -89,22 +89,6 @@ sealed interface AlarmReceiver {
                     throw new IOException("the call to " + uri.getRawAuthority() + " ended with " + failure);
                 }
                 TimeUnit.SECONDS.sleep(1L << (attempt - 1));
-            }
-        }
-
-        private int post(byte[] body) throws IOException {
-            HttpURLConnection connection = Http.open(uri, TIMEOUT);
-            try {
-                connection.setRequestMethod("POST");
-                connection.setRequestProperty("Content-Type", "application/json");
-                connection.setDoOutput(true);
-                connection.setFixedLengthStreamingMode(body.length);
-                try (OutputStream out = connection.getOutputStream()) {
-                    out.write(body);
-                }
-                return connection.getResponseCode();
-            } finally {
-                connection.disconnect();
             }
         }
     }

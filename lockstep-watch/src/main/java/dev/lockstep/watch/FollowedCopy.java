@@ -2,7 +2,6 @@ package dev.lockstep.watch;
 
 import dev.lockstep.watch.WatchState.CopyView;
 import java.io.IOException;
-import java.io.InputStream;
 import java.net.HttpURLConnection;
 import java.net.URI;
 import java.net.UnknownHostException;
@@ -13,13 +12,12 @@ import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
-import tools.jackson.databind.DeserializationFeature;
 
 /** One running copy under watch: asks its {@link CopyServer}, one question at a time. */
 final class FollowedCopy {
 
     private static final Duration TIMEOUT = Duration.ofSeconds(2);
-    private static final int LONGEST_ANSWER = 1 << 20;
+    private static final String NO_SYNC = "its answer is not that of a sync";
 
     private final String name;
     private final URI url;
@@ -57,7 +55,7 @@ final class FollowedCopy {
         try {
             CopyState state = ask();
             view = view(true, rules.answered(state, before, clock.millis()), state);
-        } catch (IOException e) {
+        } catch (IOException | RuntimeException e) { // whatever went wrong, the last answer must not pass for the present
             String why = e instanceof UnknownHostException ? "its host name does not resolve" : e.getMessage();
             view = view(false, rules.silent(url + ": " + why, before, clock.millis()), view.state());
         }
@@ -68,30 +66,21 @@ final class FollowedCopy {
     }
 
     private CopyState ask() throws IOException {
-        HttpURLConnection connection =
-                Http.open(URI.create(url.toString().replaceFirst("/+$", "") + CopyState.PATH), TIMEOUT);
-        if (token != null) {
-            connection.setRequestProperty("Authorization", "Bearer " + token);
-        }
-        int status = connection.getResponseCode();
-        if (status != HttpURLConnection.HTTP_OK) {
-            connection.disconnect();
+        Reply reply = Http.get(URI.create(url.toString().replaceFirst("/+$", "") + CopyState.PATH), token, TIMEOUT);
+        if (reply.status() != HttpURLConnection.HTTP_OK) {
             throw new IOException(
-                    status == HttpURLConnection.HTTP_UNAUTHORIZED
+                    reply.status() == HttpURLConnection.HTTP_UNAUTHORIZED
                             ? "it wants a token. Give watch the same --token-file as the copy"
-                            : "it answers with status " + status + ", expected the --listen address of a sync");
+                            : "it answers with status " + reply.status() + ", expected the --listen address of a sync");
         }
-        try (InputStream body = connection.getInputStream()) {
-            CopyState state = Json.MAPPER
-                    .readerFor(CopyState.class)
-                    .with(DeserializationFeature.FAIL_ON_MISSING_CREATOR_PROPERTIES)
-                    .readValue(body.readNBytes(LONGEST_ANSWER));
+        try {
+            CopyState state = Json.MAPPER.readValue(reply.body(), CopyState.class);
             if (state == null) {
-                throw new IOException("its answer is empty");
+                throw new IOException(NO_SYNC);
             }
             return state;
         } catch (JacksonException e) {
-            throw new IOException("its answer is not that of a sync", e);
+            throw new IOException(NO_SYNC, e);
         }
     }
 }

@@ -1,13 +1,22 @@
 package dev.lockstep.watch;
 
+import java.io.ByteArrayOutputStream;
 import java.io.IOException;
+import java.io.InputStream;
+import java.io.OutputStream;
 import java.net.HttpURLConnection;
+import java.net.SocketTimeoutException;
 import java.net.URI;
 import java.net.URISyntaxException;
 import java.time.Duration;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
+import org.jspecify.annotations.Nullable;
 
-/** Calls to the addresses that the user named. It uses the JDK's older client, which starts no threads. */
+/** Calls to the addresses that the user named. It uses the JDK's older client, which is the lighter one. */
 final class Http {
+
+    private static final int LONGEST_BODY = 1 << 20;
 
     private Http() {}
 
@@ -21,6 +30,7 @@ final class Http {
             URI uri = new URI(text.strip());
             boolean isHttp = "http".equalsIgnoreCase(uri.getScheme()) || "https".equalsIgnoreCase(uri.getScheme());
             if (isHttp
+                    && uri.getPort() <= Access.LAST_PORT
                     && uri.getRawAuthority() != null
                     && !uri.getRawAuthority().contains("@")) {
                 return uri;
@@ -32,12 +42,84 @@ final class Http {
                 what + " is malformed. Expected http://HOST:PORT or https://HOST/PATH, without a user or spaces");
     }
 
+    /** Asks for a body, and reads at most its first {@link #LONGEST_BODY} bytes. The body is empty unless the status is 200. */
+    static Reply get(URI uri, @Nullable String token, Duration timeout) throws IOException {
+        HttpURLConnection connection = open(uri, timeout);
+        if (token != null) {
+            connection.setRequestProperty("Authorization", "Bearer " + token);
+        }
+        int status = status(connection, timeout);
+        if (status != HttpURLConnection.HTTP_OK) {
+            connection.disconnect();
+            return new Reply(status, "", new byte[0]);
+        }
+        return new Reply(status, "", body(connection, System.nanoTime() + timeout.toNanos()));
+    }
+
+    /** Sends JSON, and returns the status. */
+    static int post(URI uri, byte[] json, Duration timeout) throws IOException {
+        HttpURLConnection connection = open(uri, timeout);
+        try {
+            connection.setRequestMethod("POST");
+            connection.setRequestProperty("Content-Type", "application/json");
+            connection.setDoOutput(true);
+            connection.setFixedLengthStreamingMode(json.length);
+            try (OutputStream out = connection.getOutputStream()) {
+                out.write(json);
+            }
+            return status(connection, timeout);
+        } finally {
+            connection.disconnect();
+        }
+    }
+
     /** Follows no redirect, which could carry a token to another host. */
-    static HttpURLConnection open(URI uri, Duration timeout) throws IOException {
+    private static HttpURLConnection open(URI uri, Duration timeout) throws IOException {
         HttpURLConnection connection = (HttpURLConnection) uri.toURL().openConnection();
         connection.setConnectTimeout((int) timeout.toMillis());
         connection.setReadTimeout((int) timeout.toMillis());
         connection.setInstanceFollowRedirects(false);
         return connection;
+    }
+
+    /** The JDK's timeout holds for each read, so a server that trickles its answer could keep the caller for ever. */
+    private static int status(HttpURLConnection connection, Duration timeout) throws IOException {
+        connection.connect();
+        CompletableFuture<Boolean> late = new CompletableFuture<>();
+        var unused = late.completeOnTimeout(true, timeout.toMillis(), TimeUnit.MILLISECONDS)
+                .thenAccept(isLate -> {
+                    if (isLate) {
+                        connection.disconnect();
+                    }
+                });
+        try {
+            int status = connection.getResponseCode();
+            if (late.complete(false)) {
+                return status;
+            }
+        } catch (IOException | RuntimeException e) { // the JDK throws either if another thread disconnects
+            if (late.complete(false)) {
+                throw e;
+            }
+        }
+        throw timedOut();
+    }
+
+    private static byte[] body(HttpURLConnection connection, long deadline) throws IOException {
+        ByteArrayOutputStream body = new ByteArrayOutputStream();
+        byte[] part = new byte[4096];
+        try (InputStream in = connection.getInputStream()) {
+            for (int count = in.read(part); count >= 0 && body.size() < LONGEST_BODY; count = in.read(part)) {
+                body.write(part, 0, count);
+                if (System.nanoTime() - deadline > 0) {
+                    throw timedOut();
+                }
+            }
+        }
+        return body.toByteArray();
+    }
+
+    private static IOException timedOut() {
+        return new SocketTimeoutException("its answer timed out");
     }
 }

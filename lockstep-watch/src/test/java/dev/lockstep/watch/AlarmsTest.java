@@ -4,18 +4,23 @@ import static dev.lockstep.watch.Watching.codes;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import com.sun.net.httpserver.HttpServer;
 import dev.lockstep.doctor.Severity;
 import java.io.IOException;
 import java.net.InetSocketAddress;
 import java.net.URI;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 class AlarmsTest {
 
@@ -91,6 +96,19 @@ class AlarmsTest {
         } finally {
             server.stop(0);
         }
+    }
+
+    @Test
+    void aCommandThatHangsAndReadsNothingOfALongAlarmCanBeEnded(@TempDir Path folder) {
+        Issue issue = new Issue("code", "warn", "where", null, null, "x".repeat(200_000), "", "", Instant.EPOCH);
+        Alarm alarm = Alarm.between("x", List.of(), List.of(issue), Severity.WARN, 0).get(0);
+        Path begun = folder.resolve("begun");
+        var command = new AlarmReceiver.Command("(head -c 1; touch '" + begun + "'; exec sleep 60); true");
+        Thread thread = new Thread(() -> assertThatThrownBy(() -> command.deliver(alarm)));
+        thread.start();
+        await().atMost(Watching.PATIENCE).until(() -> Files.exists(begun));
+        thread.interrupt();
+        await().atMost(Duration.ofSeconds(20)).until(() -> !thread.isAlive());
     }
 
     @Test
