@@ -2,12 +2,16 @@ package dev.lockstep.watch;
 
 import dev.lockstep.doctor.Finding;
 import dev.lockstep.doctor.Severity;
+import dev.lockstep.watch.CopyState.Comparison;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /** Decides what is wrong with one running copy. Time is an argument. */
 final class CopyRules {
@@ -16,16 +20,23 @@ final class CopyRules {
     static final long PATIENCE = 5_000;
 
     private static final String UNREACHABLE = "copy-unreachable";
+    private static final String BEHIND = "copy-behind";
+    private static final String DIFFERS = "copy-differs";
+    private static final String UNVERIFIED = "copy-unverified";
 
     private final String where;
     private final Duration mostLag;
     private final Map<String, Long> firstSeen = new HashMap<>();
+
+    /** When the first of the comparisons failed that have failed in a row. */
+    private @Nullable Instant firstFailure;
 
     CopyRules(String name, Duration mostLag) {
         this.where = "the copy " + name;
         this.mostLag = mostLag;
     }
 
+    /** What the state cannot tell stays as it was, so that no alarm is resolved before its cause is gone. */
     List<Issue> answered(CopyState state, List<Issue> before, long now) {
         List<Finding> found = new ArrayList<>();
         if (state.problem() != null) {
@@ -35,30 +46,65 @@ final class CopyRules {
                     where + " makes no progress: " + state.problem(),
                     "The target gets no new writes. If the spool fills up, everything must be copied again.",
                     "Remove the cause. The copy then goes on by itself."));
-        } else if (state.lagMillis() != null && state.lagMillis() > mostLag.toMillis()) {
+        }
+        Long lag = state.lagMillis();
+        if (lag == null || state.problem() != null) {
+            found.addAll(kept(BEHIND, before));
+        } else if (lag > mostLag.toMillis()) {
             found.add(finding(
-                    "copy-behind",
+                    BEHIND,
                     Severity.WARN,
-                    String.format(Locale.ROOT, "%s is %.1f s behind its source", where, state.lagMillis() / 1e3),
+                    String.format(Locale.ROOT, "%s is %.1f s behind its source", where, lag / 1e3),
                     "Readers of the target get old data. If the source is lost now, the target lacks the latest writes.",
                     "Raise or remove the copy's --rate, and check the load of the target and of the network."));
         }
-        CopyState.Comparison comparison = state.comparison();
-        if (comparison != null && comparison.different() > 0) {
-            found.add(finding(
-                    "copy-differs",
-                    Severity.ERROR,
-                    String.format(
-                            Locale.ROOT,
-                            "%,d of %,d keys of %s differ from the source%s",
-                            comparison.different(),
-                            comparison.keys(),
-                            where,
-                            comparison.example() == null ? "" : ", such as " + comparison.example()),
-                    "The target is no true copy. Another client may write to it, or it may evict keys.",
-                    "Run lockstep verify with the copy's --from and --to. It names each key that differs."));
-        }
+        found.addAll(compared(state.comparison(), before));
         return lasting(found, before, now);
+    }
+
+    private List<Finding> compared(@Nullable Comparison last, List<Issue> before) {
+        if (last != null && last.failed()) {
+            return failed(last, before);
+        }
+        firstFailure = null;
+        if (last == null || last.different() == 0) {
+            return List.of();
+        }
+        return List.of(finding(
+                DIFFERS,
+                Severity.ERROR,
+                String.format(
+                        Locale.ROOT,
+                        "%,d of %,d keys of %s differ from the source%s",
+                        last.different(),
+                        last.keys(),
+                        where,
+                        last.example() == null ? "" : ", such as " + last.example()),
+                "The target is no true copy. Another client may write to it, or it may evict keys.",
+                "Run lockstep verify with the copy's --from and --to. It names each key that differs."));
+    }
+
+    /** A failover may break one comparison, so only the second failure in a row counts. */
+    private List<Finding> failed(Comparison last, List<Issue> before) {
+        firstFailure = Objects.requireNonNullElse(firstFailure, last.at());
+        List<Finding> found = new ArrayList<>(kept(DIFFERS, before));
+        if (!last.at().equals(firstFailure) || !kept(UNVERIFIED, before).isEmpty()) {
+            found.add(finding(
+                    UNVERIFIED,
+                    Severity.WARN,
+                    "the comparisons of " + where + " keep failing"
+                            + (last.example() == null ? "" : ": " + last.example()),
+                    "Nobody would notice if the target differed from the source.",
+                    "Remove the cause, which the copy's log names. The copy tries again within five minutes."));
+        }
+        return found;
+    }
+
+    private static List<Finding> kept(String code, List<Issue> before) {
+        return before.stream()
+                .filter(issue -> issue.code().equals(code))
+                .map(Issue::finding)
+                .toList();
     }
 
     /** The copy does not answer, so watch cannot tell whether its problems are gone. It keeps the earlier findings. */
@@ -76,6 +122,7 @@ final class CopyRules {
 
     private List<Issue> lasting(List<Finding> found, List<Issue> before, long now) {
         firstSeen.keySet().retainAll(found.stream().map(Finding::code).toList());
+        firstSeen.replaceAll((code, first) -> Math.min(first, now)); // the clock may have been set back
         found.removeIf(finding -> now - firstSeen.computeIfAbsent(finding.code(), first -> now) < PATIENCE
                 && before.stream().noneMatch(issue -> issue.code().equals(finding.code())));
         return Issue.following(before, found, now);

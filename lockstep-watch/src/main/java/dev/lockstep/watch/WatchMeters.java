@@ -81,12 +81,10 @@ final class WatchMeters {
         if (state != null && copy.reached()) {
             gauge("sync.lag.bytes", tags, state.lagBytes());
             seconds("sync.lag.seconds", tags, state.lagMillis());
-            gauge(
-                    "verify.different",
-                    tags,
-                    state.comparison() == null
-                            ? null
-                            : (Long) state.comparison().different());
+            CopyState.Comparison last = state.comparison();
+            if (last != null && !last.failed()) {
+                gauge("verify.different", tags, last.different());
+            }
         }
     }
 
