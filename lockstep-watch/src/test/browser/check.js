@@ -1,11 +1,13 @@
 // Brings about each state on real servers, and checks what the page of a real watch shows. .ci/page runs it.
 
 import assert from 'node:assert/strict';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { randomBytes } from 'node:crypto';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { chromium } from 'playwright-core';
 import { faults, look, open } from './looks.js';
-import { freePort, lockstep, send, stopAll, until, up, writer } from './processes.js';
+import { freePort, lockstep, send, serve, stopAll, until, up, writer } from './processes.js';
 
 const RATE = 300;
 const shots = process.argv[2];
@@ -21,10 +23,13 @@ async function startWatch(history, ...subjects) {
 }
 
 async function aCopyFallsBehind(page, primary) {
-    await send(primary, ...Array.from({ length: 40 * RATE }, (_, i) => ['SET', `cart:${i % 500}`, i]));
+    const write = seconds => send(primary, ...Array.from({ length: seconds * RATE }, (_, i) => ['SET', `cart:${i % 500}`, i]));
+    await write(20);
+    const keepBehind = setInterval(write, 1000, 0.9).unref(); // however long the pictures take
     await shows(page, '#copies [data-code=copy-behind]');
     await look(page, shots, 'copy-behind');
-    await shows(page, '#copies [data-code=copy-behind]'); // it lasted for all the pictures
+    await shows(page, '#copies [data-code=copy-behind]');
+    clearInterval(keepBehind);
     await shows(page, 'h1[data-health=ok]');
 }
 
@@ -90,14 +95,42 @@ async function namesStayText(sentinels, target, copyUrl) {
     await stop();
 }
 
+/** The proxy serves watch under a path. Behind it, a copy makes its full copy, and then watch gets another token. */
+async function behindAProxyWithAToken() {
+    const token = randomBytes(16).toString('hex');
+    writeFileSync(`${scratch}/token`, token);
+    const state = { schemaVersion: 1, from: 'redis://here', to: 'redis://there', phase: 'full-copy', keysPerSecond: 5000, secondsLeft: 90 };
+    const copy = await serve((_, response) => response.end(JSON.stringify(state)));
+    const watch = lockstep('watch', '--copy', `first=http://${copy}`, '--listen', '0', '--token-file', `${scratch}/token`,
+        '--history', `${scratch}/proxy`);
+    const target = await watch.prints(/http:\/\/\S+\//);
+    let changed = {};
+    const proxy = await serve(({ url, headers }, response) => {
+        const pass = answer => answer.pipe(response.writeHead(answer.statusCode, answer.headers));
+        get(target + url.replace('/tools/watch/', ''), { headers: { ...headers, ...changed } }, pass).on('error', () => response.destroy());
+    });
+    const page = await open(browser, `http://me:${token}@${proxy}/tools/watch/`);
+    await shows(page, '#copies .badge', 'Not in step yet');
+    await shows(page, 'h1', 'A copy is not in step yet');
+    await look(page, shots, 'full-copy');
+    page.removeAllListeners('console');
+    changed = { authorization: 'Bearer another' };
+    await shows(page, '#lost', 'asks for its token');
+    assert.doesNotMatch(await page.textContent('#lost'), /keeps asking/);
+    await page.close();
+    await watch.stop();
+}
+
 async function check() {
     const [shop, standby] = await Promise.all([up('sentinel', '--replicas', '3'), up('standalone', '--replicas', '1')]);
     const primary = shop.dataNodes.find(server => server.role === 'primary');
-    const writes = writer(shop.dataNodes);
     const port = await freePort();
     const copyUrl = `http://127.0.0.1:${port}`;
     lockstep('sync', '--from', shop.uri, '--to', standby.uri, '--spool', `${scratch}/spool`, '--listen', `${port}`,
         '--rate', `${RATE}`, '--verify-every', '5s');
+    // One after the other: on a busy machine, a sync that starts beside a browser may give up on its source.
+    await until('the copy', () => fetch(`${copyUrl}/readyz`).then(answer => answer.ok, () => false));
+    const writes = writer(shop.dataNodes);
     browser = await chromium.launch({ executablePath: process.env.CHROMIUM, args: ['--disable-gpu', '--disable-quic'] });
     const { page, stop } = await startWatch('history', `shop=${shop.uri}`, `standby=${standby.uri}`, '--copy', `to-standby=${copyUrl}`);
 
@@ -114,6 +147,7 @@ async function check() {
     writes.stop();
     await shop.stop();
     await shows(page, '#deployment .title', 'No server answers');
+    await shows(page, '#copies .figures', /hindered.*Behindunknown/);
     await look(page, shots, 'no-server');
 
     page.removeAllListeners('console'); // the browser reports each request that fails
@@ -121,6 +155,7 @@ async function check() {
     await shows(page, '#lost', /since \d\d:\d\d:\d\d/);
     await shows(page, '#announcement', 'No news from watch');
     await look(page, shots, 'no-watch');
+    await behindAProxyWithAToken();
     assert.equal(faults.length, 0, 'the looks have faults');
 }
 

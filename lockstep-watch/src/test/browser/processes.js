@@ -2,6 +2,7 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { createServer as createWebServer } from 'node:http';
 import { connect, createServer } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
 
@@ -65,6 +66,13 @@ export function freePort() {
         const port = (lastPort += 3);
         return (await Promise.all([port, port + 1, port + 2].map(isFree))).every(Boolean) && port;
     });
+}
+
+/** Answers HTTP requests until the check ends, and returns the address. */
+export async function serve(answer) {
+    const server = createWebServer(answer).on('connection', socket => socket.unref()).listen(0, '127.0.0.1').unref();
+    await once(server, 'listening');
+    return `127.0.0.1:${server.address().port}`;
 }
 
 /** Real servers, as `up --json` describes them. */

@@ -55,7 +55,8 @@ final class FollowedCopy {
         try {
             CopyState state = ask();
             view = view(true, rules.answered(state, before, clock.millis()), state);
-        } catch (IOException | RuntimeException e) { // whatever went wrong, the last answer must not pass for the present
+        } catch (IOException
+                | RuntimeException e) { // whatever went wrong, the last answer must not pass for the present
             String why = e instanceof UnknownHostException ? "its host name does not resolve" : e.getMessage();
             view = view(false, rules.silent(url + ": " + why, before, clock.millis()), view.state());
         }
@@ -67,6 +68,9 @@ final class FollowedCopy {
 
     private CopyState ask() throws IOException {
         Reply reply = Http.get(URI.create(url.toString().replaceFirst("/+$", "") + CopyState.PATH), token, TIMEOUT);
+        if (reply.status() < 0) { // no HTTP
+            throw new IOException(NO_SYNC);
+        }
         if (reply.status() != HttpURLConnection.HTTP_OK) {
             throw new IOException(
                     reply.status() == HttpURLConnection.HTTP_UNAUTHORIZED

@@ -179,7 +179,9 @@ final class History {
                 Picture.Lane known = lanes.get(span.address);
                 List<Picture.Part> parts = known == null ? new ArrayList<>() : known.spans;
                 parts.add(new Picture.Part(
-                        Instant.ofEpochMilli(Math.max(from, span.from)), Instant.ofEpochMilli(Math.min(now, span.to)), span.state));
+                        Instant.ofEpochMilli(Math.max(from, span.from)),
+                        Instant.ofEpochMilli(Math.min(now, span.to)),
+                        span.state));
                 // The latest name counts: a cluster's shard is named after the node that led it when this process
                 // started.
                 lanes.put(span.address, new Picture.Lane(span.shard, span.address, parts));

@@ -107,7 +107,11 @@ final class WebServer implements AutoCloseable {
             return Reply.text(403, "Ask for localhost or 127.0.0.1. To use another name, start with --token-file.");
         }
         if (!PROBES.contains(path) && !access.admits(request.getFirst("Authorization"))) {
-            exchange.getResponseHeaders().set("WWW-Authenticate", "Basic realm=\"Lockstep\"");
+            // An open page whose token has changed says so itself. The browser's dialog would come and go with each
+            // request.
+            if (!request.containsKey("X-Requested-With") || !request.containsKey("Authorization")) {
+                exchange.getResponseHeaders().set("WWW-Authenticate", "Basic realm=\"Lockstep\"");
+            }
             return Reply.text(401, "Give the token: as the password of any user, or as 'Authorization: Bearer TOKEN'.");
         }
         Route route = routes.get(path);

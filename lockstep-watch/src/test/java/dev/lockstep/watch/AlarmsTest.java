@@ -101,7 +101,8 @@ class AlarmsTest {
     @Test
     void aCommandThatHangsAndReadsNothingOfALongAlarmCanBeEnded(@TempDir Path folder) {
         Issue issue = new Issue("code", "warn", "where", null, null, "x".repeat(200_000), "", "", Instant.EPOCH);
-        Alarm alarm = Alarm.between("x", List.of(), List.of(issue), Severity.WARN, 0).get(0);
+        Alarm alarm =
+                Alarm.between("x", List.of(), List.of(issue), Severity.WARN, 0).get(0);
         Path begun = folder.resolve("begun");
         var command = new AlarmReceiver.Command("(head -c 1; touch '" + begun + "'; exec sleep 60); true");
         Thread thread = new Thread(() -> assertThatThrownBy(() -> command.deliver(alarm)));

@@ -49,6 +49,11 @@ class FollowedCopyTest {
     }
 
     @Test
+    void aDataServerIsNoCopy() throws IOException {
+        assertThat(why(view("-ERR unknown command\r\n", false))).endsWith("its answer is not that of a sync");
+    }
+
+    @Test
     void aPortThatCannotExistIsRefused() {
         assertThatThrownBy(() -> Http.address("http://127.0.0.1:96410", "It")).hasMessageContaining("malformed");
     }

@@ -2,14 +2,14 @@
 
 import { h } from './dom.js';
 import { notes, problems } from './findings.js';
-import { badge } from './parts.js';
+import { badge, healthOf } from './parts.js';
 import { bytes, duration, named, say, time } from './words.js';
 
 export function copyList(copies) {
     return copies.length > 0 && h('section', { key: 'copies', id: 'copies', class: 'part' },
         h('h2', {}, say('copies.title')),
         copies.map(copy => h('div', { key: copy.name, class: 'panel copy' },
-            h('div', { class: 'title' }, h('h3', {}, copy.name), badge(copy.health)),
+            h('div', { class: 'title' }, h('h3', {}, copy.name), badge(healthOf(copy))),
             h('p', { class: 'about' }, ends(copy)),
             h('dl', { class: 'figures' }, figures(copy)),
             problems(copy),
@@ -25,16 +25,19 @@ function figure(key, value, ...more) {
         more.filter(Boolean).map(line => h('small', {}, line))));
 }
 
-/** The last rate and lag of a copy that no longer answers would pass for present ones, so they are left out. */
+/**
+ * The last rate and lag of a copy that no longer answers would pass for present ones, so they are left out. So is the lag of 0 of a
+ * hindered copy, which may only mean that it does not hear its source.
+ */
 function figures({ state, reached }) {
     const present = (reached && state) || {};
     const phase = state && named('phase', state.phase);
+    const halt = reached ? present.problem && 'copy.hindered' : 'copy.unreached';
     const left = present.secondsLeft != null && say('copy.left', { duration: duration(present.secondsLeft * 1000) });
-    const lag = [present.lagMillis != null && duration(present.lagMillis), present.lagBytes != null && bytes(present.lagBytes)];
+    const { lagMillis, lagBytes } = halt && !present.lagBytes ? {} : present;
+    const lag = [lagMillis != null && duration(lagMillis), lagBytes != null && bytes(lagBytes)];
     return [
-        reached
-            ? figure('copy.phase', phase, left)
-            : figure('copy.phase', say('copy.unreached'), phase && say('copy.was', { phase })),
+        halt ? figure('copy.phase', say(halt), phase && say('copy.was', { phase })) : figure('copy.phase', phase, left),
         figure('copy.rate', rate(present)),
         figure('copy.lag', ...lag),
         state?.comparison ? comparison(state.comparison) : figure('copy.comparison', state && say('copy.uncompared')),

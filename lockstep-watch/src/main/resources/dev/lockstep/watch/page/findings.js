@@ -46,7 +46,7 @@ function view(finding) {
     return h('div', { key: finding.where, class: 'finding' },
         h('p', { class: 'headline' }, badge(finding.severity), h('strong', {}, headline(finding))),
         h('p', { class: 'about' },
-            h('span', {}, place(finding)),
+            !finding.code.startsWith('copy-') && h('span', {}, place(finding)), // a copy's findings are under its name
             finding.since && h('span', {}, say('finding.since', { time: time(finding.since) })),
             h('code', {}, finding.code)),
         h('dl', {},

@@ -7,6 +7,9 @@ const PATIENCE_MILLIS = 4000;
 const HICCUP_MILLIS = 2000;
 const FROZEN_MILLIS = 15_000;
 
+/** A clock that was set back must not make old things look fresh. */
+const ageOf = moment => Math.abs(Date.now() - moment);
+
 export const news = {
     state: null,
     /** When the newest state arrived, or else when the page was opened. */
@@ -20,7 +23,7 @@ export const news = {
 async function get(path, patience) {
     // Not relative to the page's own URL: fetch refuses one that holds a password.
     const url = new URL(path, location.origin + location.pathname);
-    const response = await fetch(url, { signal: AbortSignal.timeout(patience) });
+    const response = await fetch(url, { headers: { 'X-Requested-With': 'fetch' }, signal: AbortSignal.timeout(patience) });
     if (!response.ok) {
         throw Object.assign(new Error(`${path}: ${response.status}`), { status: response.status });
     }
@@ -31,7 +34,7 @@ async function get(path, patience) {
 export async function followState(changed) {
     let wake = () => {};
     document.addEventListener('visibilitychange', () => wake());
-    // A browser would ask for the token anew with each request.
+    // Only loading the page again makes the browser ask for another token.
     while (!news.refused) {
         let tolerated = FROZEN_MILLIS;
         try {
@@ -42,7 +45,7 @@ export async function followState(changed) {
             news.refused = error.status === 401;
             tolerated = HICCUP_MILLIS;
         }
-        news.lost = news.refused || Date.now() - news.heardAt > tolerated;
+        news.lost = news.refused || ageOf(news.heardAt) > tolerated;
         setTimeout(changed); // on its own, so that a failure to draw does not end the asking
         await new Promise(resolve => {
             wake = resolve;
@@ -61,7 +64,7 @@ export async function refreshHistory(deployment, range, changed) {
     }
     const past = news.past;
     const newest = deployment.events[0]?.at;
-    if (past.asking || news.lost || document.hidden || (newest === past.newest && Date.now() - past.askedAt < HISTORY_MILLIS)) {
+    if (past.asking || news.lost || document.hidden || (newest === past.newest && ageOf(past.askedAt) < HISTORY_MILLIS)) {
         return;
     }
     Object.assign(past, { asking: true, askedAt: Date.now(), newest });

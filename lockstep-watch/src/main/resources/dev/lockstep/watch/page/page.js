@@ -5,7 +5,7 @@ import { copyList } from './copies.js';
 import { counted, detail, overview } from './deployments.js';
 import { h, show } from './dom.js';
 import { followState, news, refreshHistory } from './news.js';
-import { badness, problemsOf, sign, switcher } from './parts.js';
+import { badness, healthOf, problemsOf, sign, switcher } from './parts.js';
 import { listed, named, say, speak, time } from './words.js';
 
 const LANGUAGE_NAMES = { en: h('span', { lang: 'en' }, 'English'), zh: h('span', { lang: 'zh-CN' }, '中文') };
@@ -43,12 +43,16 @@ function verdictOn(state) {
     if (news.lost) {
         return { health: 'lost', words: say('lost.title') };
     }
-    if (!state || (state.health === 'ok' && state.deployments.some(deployment => !deployment.examined))) {
+    const subjects = state ? [...state.deployments, ...state.copies] : [];
+    if (subjects.length === 0) {
         return { health: 'waiting', words: say('all.waiting') };
     }
-    const n = [...state.deployments, ...state.copies].flatMap(problemsOf).length;
-    const trouble = n > 0 ? say('all.problems', { n }) : say('all.troubled');
-    return { health: state.health, words: state.health === 'ok' ? say('all.well') : trouble };
+    if (state.health === 'ok') {
+        const health = ['waiting', 'copying'].find(each => subjects.map(healthOf).includes(each));
+        return { health: health ?? 'ok', words: say(`all.${health ?? 'well'}`) };
+    }
+    const n = subjects.flatMap(problemsOf).length;
+    return { health: state.health, words: n > 0 ? say('all.problems', { n }) : say('all.troubled') };
 }
 
 /** Tells a screen reader when the health of the whole changes, and nothing else. */

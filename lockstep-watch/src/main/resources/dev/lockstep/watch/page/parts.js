@@ -16,8 +16,17 @@ export const badness = health => ({ ok: 0, note: 0, error: 2 })[health] ?? 1;
 
 export const problemsOf = subject => subject.findings.filter(finding => finding.severity !== 'note');
 
-/** A deployment is not called well before the doctor has looked at it. */
-export const healthOf = subject => (subject.health === 'ok' && subject.examined === false ? 'waiting' : subject.health);
+/** A deployment is not called well before the doctor has looked at it, nor a copy before it answers and has made its full copy. */
+export function healthOf(subject) {
+    const isCopy = 'url' in subject;
+    if (subject.health !== 'ok') {
+        return subject.health;
+    }
+    if (!(isCopy ? subject.reached : subject.examined)) {
+        return 'waiting';
+    }
+    return isCopy && subject.state.lagMillis == null ? 'copying' : 'ok';
+}
 
 /** Each health has a shape of its own, so that nobody needs to tell colours apart. */
 export function sign(health) {
