@@ -47,17 +47,15 @@ record ReplicaLane(
     }
 
     private SyncProgress.Lane now() {
-        SyncProgress.Lane now = tracker.now();
+        // Right after a start no stream has arrived, so only the primary's offset shows the lag.
+        Position written = written();
+        boolean isOfOtherHistory = written != null && !written.history().equals(arrival.history());
+        SyncProgress.Lane now = tracker.now(written == null || isOfOtherHistory ? 0 : written.offset());
         String missing = missing(arrival, now.phase());
         SyncProgress.Lane told = now.trouble().isEmpty() && !missing.isEmpty() ? now.troubled(missing) : now;
-        Position written = written();
-        if (now.phase() != SyncProgress.Phase.LIVE || written == null) {
-            return told;
-        }
-        // Right after a start no stream has arrived, so only the primary's offset shows the lag.
-        return written.history().equals(arrival.history())
-                ? told.written(written.offset())
-                : told.trouble().isEmpty() ? told.troubled("the source has begun another history") : told;
+        return isOfOtherHistory && now.phase() == SyncProgress.Phase.LIVE && told.trouble().isEmpty()
+                ? told.troubled("the source has begun another history")
+                : told;
     }
 
     /** Why the data for this phase does not arrive; empty if it does. */

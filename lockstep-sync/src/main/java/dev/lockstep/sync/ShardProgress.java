@@ -28,6 +28,9 @@ final class ShardProgress implements CopyProgress {
     private long setbacks;
     private boolean emptyTold;
 
+    /** Since when the target lacks something; null if it lacks nothing. The lag must grow while the copy's thread is blocked too. */
+    private @Nullable Long behindSince;
+
     private @Nullable RuntimeException failure;
 
     /** @param clock monotonic nanoseconds */
@@ -83,6 +86,7 @@ final class ShardProgress implements CopyProgress {
         }
         long lagNanos =
                 applied >= end || samples.isEmpty() ? 0 : time - samples.peek().at();
+        behindSince = applied >= end ? null : (Long) (time - lagNanos);
         hindrance = held > now.applied() ? "" : hindrance;
         unitsBefore += units < latestUnits ? latestUnits : 0; // a new session counts from 0
         latestUnits = units;
@@ -93,6 +97,7 @@ final class ShardProgress implements CopyProgress {
     /** As {@link #stream}, for a copy key by key, whose offsets count the bytes of the names of changed keys. */
     synchronized void marks(long done, long told, long changes, long lagMillis) {
         hindrance = now.phase() == SyncProgress.Phase.LIVE ? "" : hindrance;
+        behindSince = lagMillis == 0 ? null : (Long) (clock.getAsLong() - lagMillis * 1_000_000);
         now = now.applied(done, told, changes, lagMillis);
     }
 
@@ -148,8 +153,22 @@ final class ShardProgress implements CopyProgress {
         return failure;
     }
 
-    synchronized SyncProgress.Lane now() {
-        return now;
+    SyncProgress.Lane now() {
+        return now(0);
+    }
+
+    /** @param seenAtSource the offset of the source's primary, which may be past what has arrived; it counts for a live copy */
+    synchronized SyncProgress.Lane now(long seenAtSource) {
+        boolean live = now.phase() == SyncProgress.Phase.LIVE;
+        if (!live && now.phase() != SyncProgress.Phase.CATCH_UP) {
+            return now;
+        }
+        long time = clock.getAsLong();
+        long written = Math.max(now.written(), live ? seenAtSource : 0);
+        if (behindSince == null && written > now.applied()) {
+            behindSince = time;
+        }
+        return now.behind(written, behindSince == null ? 0 : (time - behindSince) / 1_000_000);
     }
 
     @Override

@@ -66,19 +66,8 @@ public record SyncProgress(Duration elapsed, List<Lane> lanes) {
             return phase == Phase.LIVE && lagBytes() == 0 && trouble.isEmpty();
         }
 
-        /** Adds the offset that the source's primary was seen at, which may be past what has arrived. */
-        Lane written(long offset) {
-            return new Lane(
-                    shard,
-                    phase,
-                    snapshotBytes,
-                    snapshotTotal,
-                    keys,
-                    applied,
-                    Math.max(written, offset),
-                    units,
-                    lagMillis,
-                    trouble);
+        Lane behind(long end, long lag) {
+            return new Lane(shard, phase, snapshotBytes, snapshotTotal, keys, applied, end, units, lag, trouble);
         }
 
         Lane in(Phase next) {

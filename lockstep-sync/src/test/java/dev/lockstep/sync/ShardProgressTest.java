@@ -68,4 +68,23 @@ class ShardProgressTest {
         progress.stream(200, 200, 200, 3);
         assertThat(progress.now().lagMillis()).isZero();
     }
+
+    @Test
+    void theLagGrowsWhileTheCopyWaitsForTheTarget() {
+        progress.phase(ShardRecord.Phase.LIVE);
+        progress.stream(0, 0, 100, 0);
+        nanos = 60_000_000_000L;
+        assertThat(progress.now().lagMillis()).isEqualTo(60_000);
+
+        progress.stream(100, 100, 100, 1);
+        nanos += 60_000_000_000L;
+        assertThat(progress.now().lagMillis()).as("while the source is idle").isZero();
+        assertThat(progress.now(150).lagMillis()).isZero();
+        nanos += 5_000_000_000L;
+        assertThat(progress.now(150).lagMillis()).as("since it has written").isEqualTo(5_000);
+
+        progress.marks(10, 20, 1, 300);
+        nanos += 1_000_000_000L;
+        assertThat(progress.now().lagMillis()).as("key by key").isEqualTo(1_300);
+    }
 }
