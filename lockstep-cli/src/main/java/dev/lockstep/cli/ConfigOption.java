@@ -6,6 +6,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashSet;
+import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -14,7 +15,6 @@ import java.util.Stack;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.IParameterConsumer;
-import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Model.OptionSpec;
@@ -37,9 +37,22 @@ final class ConfigOption {
     @SuppressWarnings("UnusedVariable") // the consumer acts on it
     private @Nullable Path file;
 
+    /** The message of picocli, with the file and the line in place of the option if the value came from there. */
+    static String placed(ParameterException failure, String message) {
+        OptionSpec config = failure.getCommandLine().getCommandSpec().findOption("--config");
+        Entry entry = config != null && config.parameterConsumer() instanceof Expansion expansion
+                ? expansion.taken.get(failure.getArgSpec())
+                : null;
+        return entry == null
+                ? message
+                : about(entry, "is wrong: " + message.replaceFirst("^Invalid value for option [^:]*: ", ""));
+    }
+
     /** Adds the file's options to the arguments, so that picocli treats them as if they were typed. */
     @SuppressWarnings("JdkObsolete") // picocli's Stack
     static final class Expansion implements IParameterConsumer {
+        /** The entries that the command line has not replaced. */
+        private final Map<ArgSpec, Entry> taken = new LinkedHashMap<>();
 
         @Override
         public void consumeParameters(Stack<String> args, ArgSpec config, CommandSpec command) {
@@ -53,7 +66,11 @@ final class ConfigOption {
                     throw new IllegalArgumentException("--config is given twice; expected one file");
                 }
                 typed.addAll(command.commandLine().getParseResult().matchedArgs());
-                List<String> words = words(new ConfigFile(file).read(), keys(command, config), typed);
+                taken.putAll(byArgument(new ConfigFile(file).read(), keys(command, config)));
+                taken.keySet().removeAll(typed);
+                List<String> words = new ArrayList<>();
+                taken.forEach((argument, entry) ->
+                        entry.values().forEach(value -> words.addAll(words(entry, argument, value))));
                 Collections.reverse(words);
                 args.addAll(words);
             } catch (IllegalArgumentException e) {
@@ -93,9 +110,8 @@ final class ConfigOption {
         return keys;
     }
 
-    private static List<String> words(List<Entry> entries, Map<String, ArgSpec> keys, Set<ArgSpec> typed) {
-        List<String> words = new ArrayList<>();
-        Set<ArgSpec> seen = new HashSet<>();
+    private static Map<ArgSpec, Entry> byArgument(List<Entry> entries, Map<String, ArgSpec> keys) {
+        Map<ArgSpec, Entry> seen = new LinkedHashMap<>();
         for (Entry entry : entries) {
             ArgSpec argument = keys.get(entry.key());
             if (argument == null) {
@@ -106,17 +122,26 @@ final class ConfigOption {
                                 ? "is no option. The keys are " + String.join(", ", keys.keySet())
                                 : "is no option. Did you mean " + String.join(" or ", meant) + "?");
             }
-            if (!seen.add(argument)) {
+            if (seen.put(argument, entry) != null) {
                 throw bad(entry, "is given twice; keep one" + (argument.isMultiValue() ? ", with a list [a, b]" : ""));
             }
             if (entry.values().size() != 1 && !argument.isMultiValue()) {
                 throw bad(entry, "has a list; expected one value");
             }
-            if (!typed.contains(argument)) {
-                entry.values().forEach(value -> words.addAll(words(entry, argument, value)));
+            if (argument.isMultiValue() && entry.unquoted().stream().anyMatch(value -> seemsSeveral(value, argument))) {
+                throw bad(
+                        entry,
+                        "seems to have several values in one; write a list such as ['a', 'b'], or put the one value in 'quotes'");
             }
         }
-        return words;
+        return seen;
+    }
+
+    /** YAML joins the lines of a list that lacks its dashes. As one pattern they would match no key, and nobody would notice. */
+    private static boolean seemsSeveral(String value, ArgSpec argument) {
+        return !value.contains("://") // a URI may have commas and a name with blanks, and is checked anyway
+                && (value.chars().anyMatch(Character::isWhitespace)
+                        || (value.contains(",") && argument.splitRegex().isEmpty()));
     }
 
     private static List<String> words(Entry entry, ArgSpec argument, String value) {
@@ -127,17 +152,14 @@ final class ConfigOption {
                 default -> throw bad(entry, "is a switch; expected true or false");
             };
         }
-        for (ITypeConverter<?> converter : argument.converters()) {
-            try {
-                converter.convert(value); // picocli's own message would not name the line
-            } catch (Exception e) {
-                throw bad(entry, "is wrong: " + e.getMessage());
-            }
-        }
         return List.of(argument.isOption() ? "--" + entry.key() + "=" + value : value);
     }
 
     private static IllegalArgumentException bad(Entry entry, String why) {
-        return new IllegalArgumentException(entry.where() + ": " + entry.key() + " " + why);
+        return new IllegalArgumentException(about(entry, why));
+    }
+
+    private static String about(Entry entry, String why) {
+        return entry.where() + ": " + entry.key() + " " + why;
     }
 }

@@ -62,7 +62,8 @@ final class Failures implements IParameterExceptionHandler, IExecutionExceptionH
                     ? "Unknown option " + first.replaceFirst("=.*", "")
                     : "Unexpected argument '" + masked(first.replaceFirst("(?s)^(\\w[\\w+-]*://)?.*@", "$1***@")) + "'";
         }
-        return masked(String.valueOf(failure.getMessage())
+        return masked(ConfigOption.placed(failure, String.valueOf(failure.getMessage()))
+                .replaceFirst("' is not (an int|a long)$", "' is not a whole number")
                 .replaceFirst("^Invalid value for positional parameter at index \\d+ \\([^)]*\\): ", ""));
     }
 

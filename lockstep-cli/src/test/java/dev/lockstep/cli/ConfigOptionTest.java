@@ -83,12 +83,42 @@ class ConfigOptionTest {
             log: s3cret          | log is a switch
             include: {a: s3cret} | include has a nested value
             include: a: s3cret   | this is not one YAML document
+            listen:9641          | this is not one YAML document
+            existing: no         | existing is wrong: expected one of [REPLACE, FAIL, WIPE]
+            verify-rate: 1e3     | verify-rate is wrong: '1e3' is not a whole number
+            databases: [0, x]    | databases is wrong: 'x' is not a whole number
+            exclude: a:*, b:*    | exclude seems to have several values in one
+            exclude: a:*,b:*     | exclude seems to have several values in one
+            exclude: [a:* b:*]   | exclude seems to have several values in one
+            exclude: “a:*”       | exclude begins with a typographic quote
+            exclude: "\\xff*"     | exclude has \\x in double quotes
             """)
     void aMistakeIsNamedWithItsLineAndNoSecret(String line, String message) throws IOException {
         String file = file(PAIR + line + "\n");
         Run run = Run.of("sync", "--config", file);
         assertThat(run.code()).isEqualTo(2);
         assertThat(run.err()).contains(file + ", line 3: " + message).doesNotContain("s3cret");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"\n  a:*\n  b:*", "\n  -a:*\n  -b:*", " |\n  a:*\n  b:*"})
+    void linesThatAreNoListAreNotTakenForOnePattern(String lines) throws IOException {
+        assertThat(Run.of("sync", "--config", file(PAIR + "exclude:" + lines + "\n")).err())
+                .contains("line 3: exclude seems to have several values in one");
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "exclude:\t'a, b'\t# why",
+                "\t\nexclude:\n\t-\t'a, b'\t",
+                "databases: 0,1\nexclude: \"a, b\"",
+                "copy-name: >\n  name\nexclude: ['a, b']"
+            })
+    void tabsAndLineEndsAroundAValueAreNoPartOfIt(String lines) throws IOException {
+        ParseResult parsed = parse("sync", "--config", file(PAIR + lines + "\n"));
+        assertThat(values(parsed, "--exclude")).containsExactly("a, b");
+        assertThat(parsed.matchedOptionValue("--copy-name", "name")).isEqualTo("name");
     }
 
     @Test
