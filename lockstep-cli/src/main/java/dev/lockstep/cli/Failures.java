@@ -105,6 +105,8 @@ final class Failures implements IParameterExceptionHandler, IExecutionExceptionH
 
     @Override
     public int getExitCode(Throwable failure) {
-        return (failure instanceof TopologyException ? ExitCode.CANNOT_CONNECT : ExitCode.FAILURE).code();
+        boolean mayPass = failure instanceof TopologyException
+                || (failure instanceof SyncException refusal && refusal.serverWasNotReady());
+        return (mayPass ? ExitCode.CANNOT_CONNECT : ExitCode.FAILURE).code();
     }
 }

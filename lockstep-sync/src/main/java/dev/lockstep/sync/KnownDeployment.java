@@ -54,10 +54,10 @@ record KnownDeployment(
             Reply records = probe.ask("HGETALL", OwnKeys.UNNAMED.records());
             if (records instanceof Reply.Failure refusal) {
                 LOG.warn(
-                        "{} does not say whether it is the target of a copy itself: {}. Grant its user +hgetall and ~{}*",
+                        "{} does not say whether it is the target of a copy itself: {}{}",
                         probe.node(),
                         refusal.text(),
-                        OwnKeys.PREFIX);
+                        refusal.is("NOPERM") ? ". Grant its user +hgetall and ~" + OwnKeys.PREFIX + "*" : "");
             }
             CopyRegister.Listed listed =
                     CopyRegister.Listed.of(records, own.isNamed() ? probe.ask("GET", OwnKeys.UNNAMED.owner()) : null);

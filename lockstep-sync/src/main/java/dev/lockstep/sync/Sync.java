@@ -142,7 +142,7 @@ public final class Sync implements AutoCloseable {
             throw new SyncException("Interrupted before the copy began", e);
         } catch (RuntimeException e) {
             runAll(closers.iterator());
-            throw e instanceof OperatorNeededException obstacle ? SyncException.of(obstacle) : e;
+            throw SyncException.atStart(e);
         }
     }
 

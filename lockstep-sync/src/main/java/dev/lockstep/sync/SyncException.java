@@ -1,6 +1,7 @@
 package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.sync.internal.trouble.SourceLostDataException;
 import org.jspecify.annotations.Nullable;
 
@@ -8,6 +9,7 @@ import org.jspecify.annotations.Nullable;
 public final class SyncException extends RuntimeException {
 
     private final boolean sourceLostData;
+    private boolean serverWasNotReady;
 
     public SyncException(String message) {
         super(message);
@@ -26,6 +28,23 @@ public final class SyncException extends RuntimeException {
     /** Whether the copy refuses to go on because its source has lost its data. {@link SyncSettings#acceptLoss} lets it go on. */
     public boolean sourceLostData() {
         return sourceLostData;
+    }
+
+    /**
+     * Whether the copy did not start for a reason that may pass by itself, such as a server that loads its data or fails over. A later
+     * start may succeed.
+     */
+    public boolean serverWasNotReady() {
+        return serverWasNotReady;
+    }
+
+    /** The failure of a start, as users see it. */
+    static RuntimeException atStart(RuntimeException failure) {
+        RuntimeException seen = failure instanceof OperatorNeededException obstacle ? of(obstacle) : failure;
+        if (seen instanceof SyncException own) {
+            own.serverWasNotReady = own.getCause() instanceof RetryLaterException;
+        }
+        return seen;
     }
 
     /** The failure as users see it; null if there is none. */

@@ -33,7 +33,7 @@ public final class LeaseKeeper implements AutoCloseable {
             keeper.take();
         } catch (RetryLaterException e) {
             keeper.close();
-            throw new OperatorNeededException("The target cannot be taken: " + e.getMessage());
+            throw new OperatorNeededException("The target cannot be taken: " + e.getMessage(), e);
         } catch (RuntimeException e) {
             keeper.close();
             throw e;
