@@ -86,7 +86,7 @@ final class RepeatedComparison implements MeterBinder, AutoCloseable {
             return true;
         } catch (FellBehind e) {
             LOG.info(
-                    "The comparison was given up, because the copy fell behind. Another follows when the copy is live");
+                    "The comparison was given up, because the copy fell behind. Another follows later");
         } catch (RuntimeException e) {
             if (!closed) {
                 String why = Failures.masked(e.getMessage() == null ? e.toString() : e.getMessage());

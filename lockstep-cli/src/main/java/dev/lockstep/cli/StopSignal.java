@@ -18,6 +18,11 @@ final class StopSignal {
 
     /** Runs the task, and returns its exit code, or {@code whenStopped} if a signal stopped it. */
     static int stops(ExitCode whenStopped, Callable<ExitCode> task) throws Exception {
+        return stops(whenStopped, task, () -> {});
+    }
+
+    /** @param lastWords runs after a signal has stopped the task, with whatever exception that ended */
+    static int stops(ExitCode whenStopped, Callable<ExitCode> task, Runnable lastWords) throws Exception {
         Thread runner = Thread.currentThread();
         AtomicInteger received = new AtomicInteger();
         for (String signal : SIGNALS) {
@@ -34,6 +39,7 @@ final class StopSignal {
             if (received.get() == 0) {
                 throw e;
             }
+            lastWords.run();
             return whenStopped.code();
         } finally {
             for (String signal : SIGNALS) {

@@ -211,9 +211,11 @@ final class SyncCommand implements Callable<Integer> {
         if (dryRun) {
             return StopSignal.stops(ExitCode.INTERRUPTED, () -> preflight(settings, output));
         }
+        SyncLog log = new SyncLog(output, unattended.logs());
         return StopSignal.stops(
                 untilCaughtUp || cutOver ? ExitCode.INTERRUPTED : ExitCode.OK,
-                () -> run(settings, access, verify, output));
+                () -> run(settings, access, verify, log, output),
+                () -> log.stopped(spool == null ? Path.of("lockstep-spool") : spool));
     }
 
     private SyncSettings settings() {
@@ -244,17 +246,16 @@ final class SyncCommand implements Callable<Integer> {
         return facts.ready() ? ExitCode.OK : ExitCode.FAILURE;
     }
 
-    private ExitCode run(SyncSettings settings, @Nullable Access access, Verify verify, Output output)
+    private ExitCode run(SyncSettings settings, @Nullable Access access, Verify verify, SyncLog log, Output output)
             throws InterruptedException {
         SyncPace pace = new SyncPace(pair.from().toString(), pair.to().toString());
-        SyncLog log = new SyncLog(output, unattended.logs());
         try (SyncService service = new SyncService(pace)) {
             if (access != null) { // first, so that a port that is taken leaves the servers untouched
                 log.note("Listening on " + service.listen(access));
             }
             log.info("Copying from " + pair.from() + " to " + pair.to());
-            Sync sync = settings.listener(log).start();
-            try (sync) {
+            try (Sync sync = settings.listener(log).start()) {
+                log.follow(sync);
                 service.follow(sync);
                 Duration every = unattended.verifyEvery();
                 if (every != null) {
@@ -266,9 +267,6 @@ final class SyncCommand implements Callable<Integer> {
                     service.stopComparing();
                 }
                 return cutOver ? cutOver(sync, output) : ExitCode.OK;
-            } catch (InterruptedException e) {
-                log.stopped(sync.progress(), spool == null ? Path.of("lockstep-spool") : spool);
-                throw e;
             }
         }
     }

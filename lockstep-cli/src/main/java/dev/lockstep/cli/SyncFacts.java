@@ -14,6 +14,10 @@ import org.jspecify.annotations.Nullable;
 record SyncFacts(
         int schemaVersion, String from, String to, long elapsedMillis, boolean inStep, List<ShardFacts> shards) {
 
+    static boolean isFollowing(SyncProgress.Phase phase) {
+        return phase == SyncProgress.Phase.CATCH_UP || phase == SyncProgress.Phase.LIVE;
+    }
+
     /**
      * One shard of the source.
      *
@@ -45,7 +49,7 @@ record SyncFacts(
 
         static ShardFacts of(SyncProgress.Lane lane, @Nullable Long keysPerSecond, @Nullable Long bytesPerSecond) {
             boolean copying = lane.phase() == SyncProgress.Phase.FULL_COPY;
-            boolean following = lane.phase() == SyncProgress.Phase.CATCH_UP || lane.phase() == SyncProgress.Phase.LIVE;
+            boolean following = isFollowing(lane.phase());
             Long total = lane.snapshotTotal() < 0 ? null : (Long) lane.snapshotTotal();
             return new ShardFacts(
                     lane.shard(),

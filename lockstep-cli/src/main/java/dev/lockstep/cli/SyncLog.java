@@ -1,5 +1,6 @@
 package dev.lockstep.cli;
 
+import dev.lockstep.sync.Sync;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.SyncListener;
 import dev.lockstep.sync.SyncProgress;
@@ -8,6 +9,7 @@ import java.util.HashMap;
 import java.util.Locale;
 import java.util.Map;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -21,12 +23,19 @@ final class SyncLog implements SyncListener {
     /** The last problem of each shard that has one. Confined to the command's thread. */
     private final Map<String, String> problems = new HashMap<>();
 
+    /** Null until the copy has begun. Confined to the command's thread. */
+    private @Nullable Sync sync;
+
     private volatile boolean waiting;
     private volatile boolean keyByKey;
 
     SyncLog(Output output, boolean logs) {
         this.logs = logs;
         this.notes = logs ? LOG::info : output::progress;
+    }
+
+    void follow(Sync started) {
+        sync = started;
     }
 
     /** Tells the user something, with or without a log. */
@@ -88,12 +97,16 @@ final class SyncLog implements SyncListener {
     }
 
     /** Logs where the next start continues. */
-    void stopped(SyncProgress end, Path spool) {
+    void stopped(Path spool) {
+        if (sync == null) {
+            info("Stopped before the copy began. The next start continues from what the target has recorded");
+            return;
+        }
         if (keyByKey) {
             info("Stopped. The source is copied key by key, so the next start reads all its keys once more");
             return;
         }
-        end.lanes().forEach(lane -> info(lane.shard() + ": " + continuation(lane)));
+        sync.progress().lanes().forEach(lane -> info(lane.shard() + ": " + continuation(lane)));
         info("Stopped. To continue, start the same copy with the same spool, "
                 + spool.toAbsolutePath().normalize());
     }
@@ -108,7 +121,7 @@ final class SyncLog implements SyncListener {
                         lane.keys());
             case CATCH_UP, LIVE ->
                 "the target has all writes up to replication offset " + lane.applied()
-                        + "; the next start continues there";
+                        + "; the next start continues there if the spool or the source's backlog has the later writes";
         };
     }
 }

@@ -64,7 +64,7 @@ final class SyncPace {
                 .map(SyncProgress.Lane::phase)
                 .min(Comparator.naturalOrder())
                 .orElse(SyncProgress.Phase.CONNECTING);
-        boolean following = isFollowing(phase);
+        boolean following = SyncFacts.isFollowing(phase);
         boolean endIsKnown = phase == SyncProgress.Phase.FULL_COPY
                 && shards.stream().allMatch(shard -> shard.secondsLeft() != null || shard.lagBytes() != null);
         return new CopyState(
@@ -85,13 +85,9 @@ final class SyncPace {
                 comparison);
     }
 
-    private static boolean isFollowing(SyncProgress.Phase phase) {
-        return phase == SyncProgress.Phase.CATCH_UP || phase == SyncProgress.Phase.LIVE;
-    }
-
     private @Nullable Long commandsPerSecond(SyncProgress.Lane lane, Duration at) {
         Sample first = first(lane, at);
-        return isFollowing(lane.phase()) ? perSecond(lane.units() - first.lane().units(), at.minus(first.at())) : null;
+        return SyncFacts.isFollowing(lane.phase()) ? perSecond(lane.units() - first.lane().units(), at.minus(first.at())) : null;
     }
 
     /** Null if no shard has the figure. */

@@ -77,6 +77,30 @@ class SyncServiceIT {
     }
 
     @Test
+    void aTargetThatIsNotReadyEndsTheStartWithTheCodeAfterWhichSystemdTriesAgain() {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone()
+                        .config("min-replicas-to-write", "1")
+                        .start()) {
+            Run run = Run.of("sync", "--spool", temp.toString(), "--from", source.uri() + SLOW, "--to", target.uri() + SLOW);
+            assertThat(run.err()).contains("NOREPLICAS");
+            assertThat(run.code()).isEqualTo(4);
+        }
+    }
+
+    @Test
+    void aStopWhileItConnectsIsLoggedToo() throws Exception {
+        try (ServerSocket silent = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
+            String uri = "redis://127.0.0.1:" + silent.getLocalPort() + "?connectTimeout=60000ms";
+            try (Child child = Child.start(temp, Map.of(), "sync", "--log", "--from", uri, "--to", uri)) {
+                await().atMost(BOUND).until(() -> child.err().contains("Copying from"));
+                assertThat(child.end("TERM")).isZero();
+                assertThat(child.err().lines()).last().asString().contains("Stopped before the copy began");
+            }
+        }
+    }
+
+    @Test
     void anUnfitAddressIsRefusedBeforeAnyServerIsAsked() throws Exception {
         try (ServerSocket taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
             // This source would never answer.
