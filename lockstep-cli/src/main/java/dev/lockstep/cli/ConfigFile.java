@@ -55,7 +55,8 @@ final class ConfigFile {
     /** @throws IllegalArgumentException if the file cannot be read, or has another form */
     List<Entry> read() {
         String yaml = MARGIN.matcher(load()).replaceAll(margin -> margin.group().replace('\t', ' '));
-        Node root = parse(yaml).orElseThrow(
+        Node root = parse(yaml)
+                .orElseThrow(
                         () -> new IllegalArgumentException(file + " is empty; expected lines such as 'listen: 9641'"));
         if (!(root instanceof MappingNode mapping)) {
             throw bad(root.getStartMark(), "expected lines such as 'listen: 9641', with a space after the colon");
@@ -75,7 +76,10 @@ final class ConfigFile {
                     where(at),
                     key,
                     values.stream().map(value -> text(key, value, yaml)).toList(),
-                    values.stream().filter(value -> !isQuoted(value)).map(value -> text(key, value, yaml)).toList()));
+                    values.stream()
+                            .filter(value -> !isQuoted(value))
+                            .map(value -> text(key, value, yaml))
+                            .toList()));
         }
         return entries;
     }
@@ -95,7 +99,8 @@ final class ConfigFile {
                 && typed(value, yaml).replace("\\\\", "").contains("\\x")) {
             throw bad(
                     value.getStartMark(),
-                    key + " has \\x in double quotes, where YAML makes a character of it and not a byte; use 'single quotes'");
+                    key
+                            + " has \\x in double quotes, where YAML makes a character of it and not a byte; use 'single quotes'");
         }
         return isQuoted(value) ? scalar.getValue() : scalar.getValue().strip(); // YAML ends a block with a line break
     }

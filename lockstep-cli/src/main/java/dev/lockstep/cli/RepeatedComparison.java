@@ -85,8 +85,7 @@ final class RepeatedComparison implements MeterBinder, AutoCloseable {
             report(verify.listener(new WhileLive()).run());
             return true;
         } catch (FellBehind e) {
-            LOG.info(
-                    "The comparison was given up, because the copy fell behind. Another follows later");
+            LOG.info("The comparison was given up, because the copy fell behind. Another follows later");
         } catch (RuntimeException e) {
             if (!closed) {
                 String why = Failures.masked(e.getMessage() == null ? e.toString() : e.getMessage());

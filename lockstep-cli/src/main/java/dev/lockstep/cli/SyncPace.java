@@ -87,7 +87,9 @@ final class SyncPace {
 
     private @Nullable Long commandsPerSecond(SyncProgress.Lane lane, Duration at) {
         Sample first = first(lane, at);
-        return SyncFacts.isFollowing(lane.phase()) ? perSecond(lane.units() - first.lane().units(), at.minus(first.at())) : null;
+        return SyncFacts.isFollowing(lane.phase())
+                ? perSecond(lane.units() - first.lane().units(), at.minus(first.at()))
+                : null;
     }
 
     /** Null if no shard has the figure. */

@@ -103,7 +103,8 @@ class ConfigOptionTest {
     @ParameterizedTest
     @ValueSource(strings = {"\n  a:*\n  b:*", "\n  -a:*\n  -b:*", " |\n  a:*\n  b:*"})
     void linesThatAreNoListAreNotTakenForOnePattern(String lines) throws IOException {
-        assertThat(Run.of("sync", "--config", file(PAIR + "exclude:" + lines + "\n")).err())
+        assertThat(Run.of("sync", "--config", file(PAIR + "exclude:" + lines + "\n"))
+                        .err())
                 .contains("line 3: exclude seems to have several values in one");
     }
 

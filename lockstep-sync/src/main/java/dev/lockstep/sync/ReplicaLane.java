@@ -53,7 +53,9 @@ record ReplicaLane(
         SyncProgress.Lane now = tracker.now(written == null || isOfOtherHistory ? 0 : written.offset());
         String missing = missing(arrival, now.phase());
         SyncProgress.Lane told = now.trouble().isEmpty() && !missing.isEmpty() ? now.troubled(missing) : now;
-        return isOfOtherHistory && now.phase() == SyncProgress.Phase.LIVE && told.trouble().isEmpty()
+        return isOfOtherHistory
+                        && now.phase() == SyncProgress.Phase.LIVE
+                        && told.trouble().isEmpty()
                 ? told.troubled("the source has begun another history")
                 : told;
     }
