@@ -108,8 +108,8 @@ final class ValueSurvey {
         keys += Long.parseLong(line.group(2));
         Map<String, Boolean> doubted =
                 Map.of("string", false, "list", false, "zset", false, "hash", hashes, "set", sets, "stream", streams);
-        if (database != 0 && pagesLeft > 0) {
-            node.ask(CommandWords.select(database));
+        if (pagesLeft > 0) {
+            node.enter(database);
         }
         String cursor = "0";
         do {

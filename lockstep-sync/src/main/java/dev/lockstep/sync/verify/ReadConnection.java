@@ -1,6 +1,7 @@
 package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.internal.server.NoTouch;
+import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.Causes;
@@ -21,14 +22,10 @@ import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** One connection to one server, in one of its databases, on which only reading commands are sent. Thread-safe. */
 final class ReadConnection implements AutoCloseable {
-
-    private static final Pattern VERSION = Pattern.compile("(\\d+)\\.(\\d+)");
 
     static final String CLIENT_NAME = "lockstep-verify";
 
@@ -114,15 +111,9 @@ final class ReadConnection implements AutoCloseable {
             ask(List.of(ReadCommand.ifAllowed((text, depth, index) -> {}, "CLIENT", "NO-TOUCH", "ON")));
         }
         runId = Objects.requireNonNullElse(fields.field("run_id"), "");
-        int version = version(Objects.requireNonNullElse(fields.field("redis_version"), ""));
+        int version = ServerFacts.line(fields, "redis_version");
         traits =
                 new ServerTraits(knows[0], knows[1], version >= COUNTERS_SINCE, version >= READ_COUNTS_SINCE, knows[2]);
-    }
-
-    /** {@code 7.0.15} as 700; 0 if it is no version. */
-    private static int version(String text) {
-        Matcher numbers = VERSION.matcher(text);
-        return numbers.lookingAt() ? 100 * Integer.parseInt(numbers.group(1)) + Integer.parseInt(numbers.group(2)) : 0;
     }
 
     static String text(@Nullable ByteBuffer bytes) {

@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.keywise;
 
 import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.outlet.Ownership;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.server.Replies;
@@ -9,7 +10,6 @@ import dev.lockstep.topology.NodeAddress;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.stream.Stream;
 
 /**
  * Ends the target's connections of earlier sessions. What one of them sent may still be on its way, and would replace a later value.
@@ -40,8 +40,8 @@ final class FormerWriters {
     static boolean haveOneName(String clients, long former, long own) {
         List<String> names = clients.lines()
                 .filter(line -> line.startsWith("id=" + former + " ") || line.startsWith("id=" + own + " "))
-                .flatMap(line -> Stream.of(line.split(" ", -1)))
-                .filter(word -> word.startsWith("name=lockstep-sync-"))
+                .map(line -> String.valueOf(Ownership.field(line, "name=")))
+                .filter(name -> name.startsWith("lockstep-sync-"))
                 .toList();
         return names.size() == 2 && names.get(0).equals(names.get(1));
     }

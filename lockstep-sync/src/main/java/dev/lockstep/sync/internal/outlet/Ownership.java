@@ -157,7 +157,8 @@ public final class Ownership {
         node.ask(CommandWords.of("PING"));
     }
 
-    private static @Nullable String field(String line, String name) {
+    /** The value after {@code name}, such as {@code id=}, in a line of CLIENT LIST. */
+    public static @Nullable String field(String line, String name) {
         for (String word : line.split(" ", -1)) {
             if (word.startsWith(name)) {
                 return word.substring(name.length());

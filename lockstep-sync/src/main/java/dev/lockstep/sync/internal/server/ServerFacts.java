@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -98,6 +99,12 @@ public record ServerFacts(
         Map<Integer, Long> keys = new TreeMap<>();
         Keyspace.of(info).forEach(line -> keys.put(line.database(), line.keys()));
         return keys;
+    }
+
+    /** The version in a field of INFO, such as 702 for 7.2.4; 0 if there is none. */
+    public static int line(InfoText info, String field) {
+        Matcher numbers = Pattern.compile("(\\d{1,4})\\.(\\d{1,3})").matcher(String.valueOf(info.field(field)));
+        return numbers.lookingAt() ? 100 * Integer.parseInt(numbers.group(1)) + Integer.parseInt(numbers.group(2)) : 0;
     }
 
     /** Such as {@code redis 7.0.15}. */

@@ -2,10 +2,9 @@ package dev.lockstep.sync.internal.source;
 
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
+import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.topology.internal.InfoText;
 import java.util.List;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 
 /** Decides which REPLCONF commands precede PSYNC: a pure function. */
 final class ReplicaHandshake {
@@ -14,8 +13,7 @@ final class ReplicaHandshake {
      * acknowledges nothing, as sync does, blocks CLUSTER SETSLOT. But a replica without the capability "eof" gets the server's own
      * file, in the server's own format. */
 
-    private static final Pattern RELEASE = Pattern.compile("(\\d+)\\.(\\d+)");
-    private static final int FIRST_THAT_CHOOSES = 9;
+    private static final int FIRST_THAT_CHOOSES = 900;
 
     private static final CommandWords WITHOUT_LENGTH = CommandWords.of("REPLCONF", "capa", "eof", "capa", "psync2");
     private static final CommandWords WITH_LENGTH = CommandWords.of("REPLCONF", "capa", "psync2");
@@ -29,13 +27,11 @@ final class ReplicaHandshake {
     private ReplicaHandshake() {}
 
     static List<CommandWords> of(InfoText info) {
-        Matcher version = RELEASE.matcher(String.valueOf(info.field("valkey_version")));
-        if (!version.lookingAt() || Integer.parseInt(version.group(1)) < FIRST_THAT_CHOOSES) {
+        int valkey = ServerFacts.line(info, "valkey_version");
+        if (valkey < FIRST_THAT_CHOOSES) {
             return List.of(WITHOUT_LENGTH);
         }
-        CommandWords told = Integer.parseInt(version.group(1)) > FIRST_THAT_CHOOSES
-                ? WITH_MEMBER_TIMES
-                : Integer.parseInt(version.group(2)) >= 2 ? WITH_PATH_HASHES : VERSION;
+        CommandWords told = valkey >= 1000 ? WITH_MEMBER_TIMES : valkey >= 902 ? WITH_PATH_HASHES : VERSION;
         return "cluster".equals(info.field("server_mode")) || "cluster".equals(info.field("redis_mode"))
                 ? List.of(WITH_LENGTH)
                 : List.of(WITHOUT_LENGTH, told);

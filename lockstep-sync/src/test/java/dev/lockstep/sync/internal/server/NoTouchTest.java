@@ -18,6 +18,7 @@ class NoTouchTest {
         "redis_version:7.2.4 valkey_version:8.1.1, false",
         "redis_version:7.2.4 valkey_version:9.0.0, true",
         "redis_version:unstable, false",
+        "redis_version:255.255.255, false",
         "run_id:1, false"
     })
     void onlyLinesThatBeganAfterTheFixGetIt(String fields, boolean safe) {
