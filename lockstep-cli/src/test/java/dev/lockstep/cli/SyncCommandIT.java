@@ -43,7 +43,11 @@ class SyncCommandIT {
 
     @BeforeAll
     void start() {
-        source = LocalRedis.standalone().password("s3cret").start();
+        // A PING that is on its way to the copy would show as lag in the last line.
+        source = LocalRedis.standalone()
+                .password("s3cret")
+                .config("repl-ping-replica-period", "3600")
+                .start();
         target = LocalRedis.cluster().replicas(0).start();
     }
 

@@ -53,7 +53,7 @@ class SyncServiceIT {
                 await().atMost(BOUND)
                         .untilAsserted(() -> assertThat(child.err()).contains("Comparison: equal"));
                 URI server = URI.create(child.err().replaceFirst("(?s).*Listening on (\\S+).*", "$1"));
-                assertThat(get(server, "readyz")).startsWith("200");
+                await().atMost(BOUND).until(() -> get(server, "readyz").startsWith("200"));
                 assertThat(get(server, "metrics"))
                         .contains("lockstep_sync_lag_seconds ", "lockstep_verify_age_seconds ")
                         .contains("lockstep_verify_different 0.0");
@@ -82,7 +82,8 @@ class SyncServiceIT {
                 LocalDeployment target = LocalRedis.standalone()
                         .config("min-replicas-to-write", "1")
                         .start()) {
-            Run run = Run.of("sync", "--spool", temp.toString(), "--from", source.uri() + SLOW, "--to", target.uri() + SLOW);
+            Run run = Run.of(
+                    "sync", "--spool", temp.toString(), "--from", source.uri() + SLOW, "--to", target.uri() + SLOW);
             assertThat(run.err()).contains("NOREPLICAS");
             assertThat(run.code()).isEqualTo(4);
         }

@@ -57,6 +57,7 @@ final class Copies {
     static SyncProgress.Lane awaitTrouble(Sync sync, Duration bound, String words) {
         return Awaitility.await()
                 .atMost(bound)
+                .pollInterval(Duration.ofMillis(10)) // the next attempt may end the trouble after 100 ms
                 .until(
                         () -> sync.progress().lanes().stream()
                                 .filter(lane -> lane.trouble().contains(words))

@@ -145,7 +145,9 @@ class KeywiseLimitsIT {
                 assertEqual(sync, source, target, 2);
                 assertThat(source.primary().calls("dump") - dumps).as("reads").isLessThan(200);
                 // Not isInStep: the name of the scratch key may wait at any moment.
-                assertThat(sync.progress().lanes().get(0).phase()).isEqualTo(SyncProgress.Phase.LIVE);
+                Awaitility.await()
+                        .atMost(BOUND)
+                        .until(() -> sync.progress().lanes().get(0).phase() == SyncProgress.Phase.LIVE);
 
                 // A key that was written again does not show that its database was spared.
                 run(source, "SELECT 1", "MULTI", "FLUSHDB", "SET a 1", "EXEC");
@@ -199,7 +201,9 @@ class KeywiseLimitsIT {
                 run(source, "SET quiet 2");
                 Awaitility.await().atMost(BOUND).until(() -> warnings.size() > 1);
                 assertThat(warnings.get(1)).contains("quiet", "did not tell of it");
-                assertThat(target.primary().command("GET", "quiet")).isEqualTo("2");
+                Awaitility.await()
+                        .atMost(BOUND)
+                        .until(() -> "2".equals(target.primary().command("GET", "quiet")));
                 run(source, "SET quiet 3");
                 assertEqual(sync, source, target, 1);
             }

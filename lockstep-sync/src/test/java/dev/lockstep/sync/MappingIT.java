@@ -105,8 +105,7 @@ class MappingIT {
                 source.primaries().get(0).command("FLUSHALL");
                 Copies.fill(source, "old:later:", 20, 5);
                 awaitEqual(source, 1, rename, target);
-                assertThat(sync.progress().lanes())
-                        .allMatch(lane -> lane.trouble().isEmpty());
+                Copies.awaitInStep(sync, BOUND);
             }
             writer.send("APPEND", "old:later:1", "while the copy was stopped");
             writer.flush();

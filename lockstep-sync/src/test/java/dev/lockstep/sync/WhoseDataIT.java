@@ -89,7 +89,7 @@ class WhoseDataIT {
             try (Sync sync = settings(source, target).start()) {
                 awaitTold("empty");
                 assertThat(sync.awaitInStep(Duration.ofMillis(500))).isFalse();
-                assertThat(sync.progress().lanes().get(0).trouble()).contains("the source holds no key");
+                Copies.awaitTrouble(sync, BOUND, "the source holds no key");
                 assertThat(get(target, "precious")).isEqualTo("1");
                 source.primary().command("SET", "first", "1");
                 Copies.awaitInStep(sync, BOUND);

@@ -2,6 +2,7 @@ package dev.lockstep.sync.verify;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -32,10 +33,10 @@ class VerifyInterruptIT {
                             .listener(now -> Thread.currentThread().interrupt())
                             .run())
                     .isInstanceOf(InterruptedException.class);
-            assertThat(Thread.getAllStackTraces().keySet())
+            await().untilAsserted(() -> assertThat(Thread.getAllStackTraces().keySet())
                     .filteredOn(thread -> !before.contains(thread))
                     .extracting(Thread::getName)
-                    .noneMatch(name -> name.startsWith("lockstep-topology"));
+                    .noneMatch(name -> name.startsWith("lockstep-topology")));
         }
     }
 }

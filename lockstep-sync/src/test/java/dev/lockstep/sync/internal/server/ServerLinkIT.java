@@ -130,6 +130,7 @@ class ServerLinkIT {
                     .hasMessageContaining("No answer from")
                     .hasMessageContaining("closed");
             server.resume();
+            Received.until("the loss", () -> !lost.isEmpty());
             assertThat(lost).hasSize(1);
             assertThat(replies).hasValue(0);
         }

@@ -73,7 +73,7 @@ class PsyncSourceIT {
                         .isEqualTo(counter(servers.primary()));
                 assertThat(units.stream().filter(Unit::isTransaction)).isNotEmpty();
                 assertThat(received.told).hasSize(2);
-                assertThat(received.source.state()).isInstanceOf(SourceState.Streaming.class);
+                Received.until("it streams", () -> received.source.state() instanceof SourceState.Streaming);
             }
         }
     }
@@ -269,7 +269,7 @@ class PsyncSourceIT {
             }
             load.awaitAnswers();
             received.awaitTold("waiting", 1);
-            assertThat(received.source.state()).isInstanceOf(SourceState.Waiting.class);
+            Received.until("it waits", () -> received.source.state() instanceof SourceState.Waiting);
             assertThat(received.told)
                     .anyMatch(text -> text.contains("the spool has") && text.contains("at most 300000"));
             Generation generation = received.current();
