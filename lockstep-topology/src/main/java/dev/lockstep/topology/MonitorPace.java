@@ -1,13 +1,16 @@
 package dev.lockstep.topology;
 
 import java.time.Duration;
+import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
+import java.util.function.LongUnaryOperator;
 
 /**
- * The pace of a {@link TopologyMonitor}. All polls fall on the same moments, so that one turn serves them all.
+ * The pace of a {@link TopologyMonitor}. All polls fall on the same moments. One short turn sends them, and one whole turn takes their
+ * answers.
  *
  * <p>The nodes of a Redis Cluster report their slot maps one after the other, and all of them after a change. Every map lists every
  * node, so reading each map once a second would cost the square of the cluster's size.
@@ -23,6 +26,10 @@ final class MonitorPace implements Pace {
     private final LongSupplier stalled;
     private final Consumer<NodeReport> reports;
 
+    private List<LongUnaryOperator> resting = new ArrayList<>();
+    private long pollsDue = Long.MAX_VALUE;
+    private long wholeDue;
+
     private int next;
     private long turnAt;
     private long roundAt;
@@ -33,13 +40,29 @@ final class MonitorPace implements Pace {
         this.heartbeat = heartbeat.toNanos();
         this.stalled = stalled;
         this.reports = reports;
+        this.wholeDue = now;
         this.turnAt = now;
         this.roundAt = now;
     }
 
     @Override
-    public long longestWait() {
-        return heartbeat;
+    public long turn(LongUnaryOperator whole, boolean news, long now) {
+        List<LongUnaryOperator> rested = resting;
+        resting = new ArrayList<>();
+        pollsDue = Long.MAX_VALUE;
+        if (news || now - wholeDue >= 0) {
+            wholeDue = Math.min(whole.applyAsLong(now), now + 2 * heartbeat);
+        } else {
+            rested.forEach(duty -> wholeDue = Math.min(wholeDue, duty.applyAsLong(now)));
+        }
+        return Math.min(wholeDue, pollsDue);
+    }
+
+    @Override
+    public long rest(long until, LongUnaryOperator duty) {
+        resting.add(duty);
+        pollsDue = Math.min(pollsDue, until);
+        return Long.MAX_VALUE;
     }
 
     @Override

@@ -2,6 +2,7 @@ package dev.lockstep.topology;
 
 import java.time.Duration;
 import java.util.Collection;
+import java.util.function.LongUnaryOperator;
 
 /** When a watcher asks the servers, and for what. Belongs to the watcher's thread. */
 interface Pace {
@@ -12,8 +13,13 @@ interface Pace {
         private static final long MAP_POLL = Duration.ofSeconds(1).toNanos();
 
         @Override
-        public long longestWait() {
-            return LONGEST_WAIT;
+        public long turn(LongUnaryOperator whole, boolean news, long now) {
+            return Math.min(whole.applyAsLong(now), now + LONGEST_WAIT);
+        }
+
+        @Override
+        public long rest(long until, LongUnaryOperator duty) {
+            return until;
         }
 
         @Override
@@ -44,8 +50,20 @@ interface Pace {
         public void answered(NodeReport report) {}
     };
 
-    /** The most nanoseconds between two turns of the watcher. */
-    long longestWait();
+    /**
+     * Takes a turn of the watcher, and returns when the next one is due.
+     *
+     * @param whole polls, decides and publishes. It takes the time, and returns when it is due again
+     * @param news whether an answer or a request has come since the last turn
+     */
+    long turn(LongUnaryOperator whole, boolean news, long now);
+
+    /**
+     * Notes that a probe has nothing to do until its next poll. Returns when the probe needs a whole turn.
+     *
+     * @param duty sends that poll without a whole turn; see {@link ServerProbe#duty}
+     */
+    long rest(long until, LongUnaryOperator duty);
 
     /** When the poll after one at {@code last} is due. */
     long nextPoll(long last, long interval);

@@ -73,7 +73,7 @@ abstract class ServerProbe<C extends StatefulConnection<String, String>, A> impl
                     .whenComplete((answer, failure) -> context.owner().execute(() -> ended(mine, answer, failure)));
             return now + context.socketTimeout();
         }
-        return next;
+        return context.pace().rest(next, later -> duty(later, interval, urgent));
     }
 
     private long checkDelay(long now) {

@@ -285,11 +285,15 @@ public final class TopologyWatcher implements AutoCloseable {
     }
 
     /** Returns the nanoseconds until the next turn. */
-    private long turn() {
+    private long turn(boolean news) {
         long now = clock.getAsLong();
+        return Math.max(0, pace.turn(this::wholeTurn, news, now) - now);
+    }
+
+    private long wholeTurn(long now) {
         long due = shards.duty(now);
         publish(now);
-        return Math.max(0, Math.min(Math.min(due, ask(now)), now + pace.longestWait()) - now);
+        return Math.min(due, ask(now));
     }
 
     /** Has the suspects probed. Returns when to call again; a node that is suspected before then waits for that round. */

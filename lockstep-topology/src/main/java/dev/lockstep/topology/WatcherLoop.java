@@ -10,7 +10,6 @@ import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Consumer;
-import java.util.function.LongSupplier;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -23,14 +22,26 @@ final class WatcherLoop implements AutoCloseable {
     private static final long AFTER_A_FAILURE = Duration.ofMillis(10).toNanos();
     private static final long MILLIS_TO_END = 2_000;
 
+    /** The work of one watcher. */
+    @FunctionalInterface
+    interface Turn {
+        /**
+         * Does what is due, and returns the nanoseconds until the next turn.
+         *
+         * @param news whether tasks have run since the last turn that succeeded
+         */
+        long take(boolean news);
+    }
+
     /** One watcher's place in the loop. Its tasks run on the loop's thread, before its next turn. */
     final class Seat implements Executor {
         private final Queue<Runnable> tasks = new ConcurrentLinkedQueue<>();
-        private final LongSupplier turn;
+        private final Turn turn;
         private final Consumer<Error> stopped;
         private long due = System.nanoTime();
+        private boolean news;
 
-        private Seat(LongSupplier turn, Consumer<Error> stopped) {
+        private Seat(Turn turn, Consumer<Error> stopped) {
             this.turn = turn;
             this.stopped = stopped;
         }
@@ -54,10 +65,12 @@ final class WatcherLoop implements AutoCloseable {
             long wait = AFTER_A_FAILURE;
             try {
                 for (Runnable task = tasks.poll(); task != null; task = tasks.poll()) {
+                    news = true;
                     task.run();
                 }
                 if (!closed) {
-                    wait = turn.getAsLong();
+                    wait = turn.take(news);
+                    news = false;
                 }
             } catch (RuntimeException e) {
                 LOG.warn("A turn of the topology loop failed; the loop continues", e);
@@ -85,10 +98,9 @@ final class WatcherLoop implements AutoCloseable {
     /**
      * A place for a watcher, whose turns follow after {@link Seat#begin}.
      *
-     * @param turn does what is due, and returns the nanoseconds until the next turn
      * @param stopped takes the error that has ended the thread
      */
-    Seat seat(LongSupplier turn, Consumer<Error> stopped) {
+    Seat seat(Turn turn, Consumer<Error> stopped) {
         return new Seat(turn, stopped);
     }
 

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.LongUnaryOperator;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
@@ -20,6 +21,27 @@ class MonitorPaceTest {
         assertThat(pace.nextPoll(5 * SECOND, SECOND)).isEqualTo(6 * SECOND);
         assertThat(pace.nextPoll(6 * SECOND - 1, SECOND)).isEqualTo(6 * SECOND);
         assertThat(pace.nextPoll(-1, SECOND)).isZero();
+    }
+
+    @Test
+    void polls_go_out_without_a_whole_turn_which_follows_for_an_answer_or_a_timeout() {
+        List<String> done = new ArrayList<>();
+        long timeout = SECOND / 2;
+        LongUnaryOperator whole = now -> {
+            done.add("whole");
+            return pace.rest(pace.nextPoll(now, SECOND), later -> {
+                done.add("poll");
+                return later + timeout;
+            });
+        };
+
+        assertThat(pace.turn(whole, false, 0)).isEqualTo(SECOND);
+        assertThat(pace.turn(whole, false, SECOND)).isEqualTo(SECOND + timeout);
+        assertThat(pace.turn(whole, true, SECOND + 1)).isEqualTo(2 * SECOND);
+        assertThat(pace.turn(whole, false, 2 * SECOND)).isEqualTo(2 * SECOND + timeout);
+        pace.turn(whole, false, 2 * SECOND + timeout);
+
+        assertThat(done).containsExactly("whole", "poll", "whole", "poll", "whole");
     }
 
     @Test
