@@ -68,10 +68,11 @@ record Issue(
 
     /** 0 if there are only notes, 1 for a warning, 2 for an error. */
     static int worst(List<Issue> issues) {
-        return issues.stream()
-                .mapToInt(issue -> Math.max(0, HEALTH.indexOf(issue.severity)))
-                .max()
-                .orElse(0);
+        int worst = 0;
+        for (Issue issue : issues) {
+            worst = Math.max(worst, HEALTH.indexOf(issue.severity));
+        }
+        return worst;
     }
 
     static String health(int worst) {

@@ -8,10 +8,10 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.function.Supplier;
 
-/** Writes each history once a minute, and at once after a new event or finding. It has a thread, because a disk may be slow. */
+/** Writes each history every five minutes, and at once after a new event or finding. It has a thread, because a disk may be slow. */
 final class Saver implements AutoCloseable {
 
-    private static final long EVERY_MILLIS = 60_000;
+    private static final long EVERY_MILLIS = 300_000;
     private static final long SECONDS_TO_END = 10;
 
     private record Last(Object news, long at) {}
