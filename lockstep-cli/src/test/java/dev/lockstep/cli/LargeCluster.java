@@ -18,6 +18,10 @@ final class LargeCluster implements AutoCloseable {
 
     private static final int SLOTS = 16_384;
 
+    /** With little gossip, which would take all of a small machine. */
+    private static final List<String> QUIET =
+            List.of("--cluster-enabled", "yes", "--cluster-node-timeout", "3600000", "--hz", "1");
+
     private final List<LocalDeployment> started = new ArrayList<>();
     private final List<LocalServer> nodes = new ArrayList<>();
     private final List<Integer> busPorts = new ArrayList<>();
@@ -29,12 +33,13 @@ final class LargeCluster implements AutoCloseable {
         }
         for (int own = 0; own < nodes.size(); own++) {
             Path file = Files.writeString(folder.resolve("nodes-" + own + ".conf"), view(own, shards));
-            String arguments =
-                    "--cluster-enabled yes --cluster-node-timeout 600000 --cluster-port " + busPorts.get(own);
-            List<String> words = new ArrayList<>(List.of(arguments.split(" ", -1)));
-            words.addAll(List.of("--cluster-config-file", file.toString()));
-            nodes.get(own).restartEmpty(words);
+            List<String> arguments = new ArrayList<>(QUIET);
+            arguments.addAll(
+                    List.of("--cluster-port", "" + busPorts.get(own), "--cluster-config-file", file.toString()));
+            nodes.get(own).restartEmpty(arguments);
+            nodes.get(own).pause(); // or it would call all the nodes that have not started, again and again
         }
+        nodes.forEach(LocalServer::resume);
     }
 
     /** Its port stays reserved. */
