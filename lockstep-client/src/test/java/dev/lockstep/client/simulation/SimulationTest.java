@@ -12,6 +12,7 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicReference;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
@@ -47,12 +48,15 @@ class SimulationTest {
     @Test
     void theClientKeepsEveryPromiseInEveryHistory() {
         AtomicLong next = new AtomicLong(Long.getLong("lockstep.seed", 1));
+        AtomicReference<Long> failed = new AtomicReference<>();
         LongStream.range(0, Long.getLong("lockstep.histories", 10_000))
                 .parallel()
                 .map(any -> next.getAndIncrement()) // in order, so that the first seed runs first
-                .filter(seed -> Simulation.run(seed) != null)
-                .findAny()
-                .ifPresent(SimulationTest::keepsEveryPromise);
+                .filter(seed -> failed.get() == null && Simulation.run(seed) != null)
+                .forEach(seed -> failed.compareAndSet(null, seed));
+        if (failed.get() != null) {
+            keepsEveryPromise(failed.get());
+        }
     }
 
     /** Each patch in src/test/mistakes names a seed that shows its mistake. Some of these seeds once failed on the product. */
