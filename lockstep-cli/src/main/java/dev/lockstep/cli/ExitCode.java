@@ -10,7 +10,7 @@ enum ExitCode {
     USAGE(2),
     /** The command ran to its end, and found a broken promise, a difference, or what {@code --fail-on} names. */
     FINDINGS(3),
-    /** No verified primary: nothing listens, no server answers, or the credentials are refused. Or a server is not ready for a copy. */
+    /** No verified primary: nothing listens, no server answers, or the credentials are refused. Or a service finds a server not ready. */
     CANNOT_CONNECT(4),
     /** The command was stopped before it had a result. */
     INTERRUPTED(130);

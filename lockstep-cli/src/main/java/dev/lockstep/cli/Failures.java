@@ -105,8 +105,9 @@ final class Failures implements IParameterExceptionHandler, IExecutionExceptionH
 
     @Override
     public int getExitCode(Throwable failure) {
+        // Only as a service, because the scripts of earlier releases expect 1 from a server that is not ready.
         boolean mayPass = failure instanceof TopologyException
-                || (failure instanceof SyncException refusal && refusal.serverWasNotReady());
+                || (Logging.isService() && failure instanceof SyncException refusal && refusal.serverWasNotReady());
         return (mayPass ? ExitCode.CANNOT_CONNECT : ExitCode.FAILURE).code();
     }
 }

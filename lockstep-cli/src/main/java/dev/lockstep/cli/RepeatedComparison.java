@@ -85,6 +85,7 @@ final class RepeatedComparison implements MeterBinder, AutoCloseable {
             report(verify.listener(new WhileLive()).run());
             return true;
         } catch (FellBehind e) {
+            last = new Comparison(Instant.now(), "failed", 0, 0, "the copy fell behind while it was compared");
             LOG.info("The comparison was given up, because the copy fell behind. Another follows later");
         } catch (RuntimeException e) {
             if (!closed) {

@@ -90,7 +90,7 @@ final class Child implements AutoCloseable {
         return end();
     }
 
-    private int end() throws InterruptedException {
+    int end() throws InterruptedException {
         assertThat(process.waitFor(PATIENCE.toSeconds(), TimeUnit.SECONDS))
                 .as("whether it ends")
                 .isTrue();

@@ -77,15 +77,23 @@ class SyncServiceIT {
     }
 
     @Test
-    void aTargetThatIsNotReadyEndsTheStartWithTheCodeAfterWhichSystemdTriesAgain() {
+    void aTargetThatIsNotReadyEndsTheStartWithTheCodeAfterWhichSystemdTriesAgain() throws Exception {
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone()
                         .config("min-replicas-to-write", "1")
                         .start()) {
-            Run run = Run.of(
-                    "sync", "--spool", temp.toString(), "--from", source.uri() + SLOW, "--to", target.uri() + SLOW);
+            String spool = temp.resolve("spool").toString();
+            String from = source.uri() + SLOW;
+            String to = target.uri() + SLOW;
+            Run run = Run.of("sync", "--spool", spool, "--from", from, "--to", to);
             assertThat(run.err()).contains("NOREPLICAS");
-            assertThat(run.code()).isEqualTo(4);
+            assertThat(run.code()).as("as released").isEqualTo(1);
+
+            try (Child service =
+                    Child.start(temp, Map.of(), "sync", "--log", "--spool", spool, "--from", from, "--to", to)) {
+                assertThat(service.end()).isEqualTo(4);
+                assertThat(service.err()).contains("NOREPLICAS");
+            }
         }
     }
 
