@@ -76,8 +76,9 @@ launch() {
   case "$* " in
     drill*--workload?database*) options+=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC) ;; # its callers mostly wait
     'drill '*) ;;
-    # Without these options its size would follow the machine's. Out of memory, it would go on without some of its threads.
-    'watch '*) options+=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xms24m -Xmn8m -Dio.netty.allocator.type=pooled -XX:+ExitOnOutOfMemoryError) ;;
+    # Without these options, the size of watch would follow the machine's, and it would outlive threads that ran out of memory.
+    'watch '*) options+=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xms24m -Xmn8m
+      -Dio.netty.allocator.type=pooled -XX:+ExitOnOutOfMemoryError) ;;
     *) options+=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC) ;;
   esac
 

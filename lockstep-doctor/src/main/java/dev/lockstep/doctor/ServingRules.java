@@ -8,6 +8,7 @@ import dev.lockstep.doctor.Rule.Notes;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.SlotRange;
+import dev.lockstep.topology.internal.Keyspace;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
@@ -147,9 +148,8 @@ final class ServingRules {
         facts.primaries()
                 .filter(primary -> primary.settings().number("maxmemory", 0) > 0
                         && primary.settings().text("maxmemory-policy").startsWith("volatile-"))
-                .filter(primary -> primary.info().values().entrySet().stream()
-                        .anyMatch(field -> field.getKey().matches("db\\d+")
-                                && field.getValue().contains("expires=0")))
+                .filter(primary ->
+                        Keyspace.of(primary.info().values()).stream().anyMatch(database -> database.expires() == 0))
                 .forEach(primary -> notes.warn(
                         primary.where(),
                         "maxmemory-policy is " + primary.settings().text("maxmemory-policy")
