@@ -56,7 +56,7 @@ class ArchitectureTest {
             "Watch",
             "topology nearcache sync drill doctor cli local",
             "TopologyWatcher Drill CopyDrill DatabaseDrill Sync Verify Observation Asker Deadline Flow NodeProxy"
-                    + " Certificates RepeatedComparison");
+                    + " Certificates RepeatedComparison WatcherLoop TopologyMonitor Stalls");
 
     /** The drill draws only from a seed; sync draws keys of hashes, and names. */
     private static final Map<String, String> RANDOM = Map.of(
