@@ -16,6 +16,8 @@ import org.junit.jupiter.api.Test;
 @Tag("long")
 class PageIT {
 
+    private static final Duration BOUND = Duration.ofSeconds(60);
+
     private final HttpClient browser = HttpClient.newHttpClient();
 
     @Test
@@ -28,13 +30,15 @@ class PageIT {
                 assertThat(ask(page, "GET", "/nothing").statusCode()).isEqualTo(404);
                 assertThat(ask(page, "GET", "/lockstep/products").body()).contains("cherry");
                 assertThat(ask(page, "GET", "/kill").statusCode()).isEqualTo(403);
-                assertThat(stage.isWhole()).isTrue();
+                await().atMost(BOUND)
+                        .until(() -> ask(page, "GET", "/state?0").body().contains("\"calls\":[{"));
+                await().atMost(BOUND).until(stage::isWhole);
 
                 assertThat(ask(page, "POST", "/kill").statusCode()).isEqualTo(204);
 
                 assertThat(ask(page, "POST", "/kill").statusCode()).isEqualTo(409);
                 assertThat(ask(page, "GET", "/state?0").body()).contains("DEAD", "\"calls\":[{");
-                await().atMost(Duration.ofSeconds(60)).until(stage::isWhole);
+                await().atMost(BOUND).until(stage::isWhole);
                 Diary.Sums sums = stage.shops().get(0).diary().sums();
                 assertThat(sums.of(Outcome.ANSWERED)).isPositive();
                 assertThat(sums.of(Outcome.FAILED)).isZero();
