@@ -53,7 +53,7 @@ class ArchitectureTest {
             "readthrough",
             "CachedDatabase",
             "watch",
-            "Watch",
+            "Watch Http",
             "topology nearcache sync drill doctor cli local",
             "TopologyWatcher Drill CopyDrill DatabaseDrill Sync Verify Observation Asker Deadline Flow NodeProxy"
                     + " Certificates RepeatedComparison WatcherLoop TopologyMonitor Stalls");
