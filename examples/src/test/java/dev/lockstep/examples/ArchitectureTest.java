@@ -74,8 +74,8 @@ class ArchitectureTest {
                     && (type.isEnum() || type.isRecord() || type.isAssignableTo(Throwable.class)));
     private static final String SYNC_ROOMS =
             "No other module names `dev.lockstep.sync.internal`. Each of its packages uses only"
-                    + " itself and those named after it: `shard`, `keywise`, `apply`, `custody`, `source`, `outlet`, `spool`, `server`,"
-                    + " `command`, `rdb`, `key`, `trouble`.";
+                    + " itself and those named after it: `shard`, `keywise`, `apply`, `custody`, `file`, `source`, `outlet`,"
+                    + " `spool`, `server`, `command`, `rdb`, `key`, `trouble`.";
     private static final String SYNC_API = "Sync SyncSettings SyncListener SyncProgress SyncException SyncMeters"
             + " Preflight Proof CutOver Existing Verify VerifyListener VerifyProgress VerifyResult Difference Part";
 

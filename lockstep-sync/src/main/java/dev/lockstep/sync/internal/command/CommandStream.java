@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.command;
 
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.StreamStopsException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -22,10 +23,12 @@ public final class CommandStream {
 
     private static final int FIRST_ROOM = 64 << 10;
     private static final int MAX_UNIT = Integer.MAX_VALUE - 64;
+    private static final int LONGEST_ANNOTATION = 1024;
     private static final int NO_BULK = -1;
 
     private final StreamBytes source;
     private final long maxBulk;
+    private boolean annotated;
 
     private byte[] buffer = new byte[FIRST_ROOM];
     /** The offset of the buffer's first byte. */
@@ -57,6 +60,18 @@ public final class CommandStream {
         this.bufferAt = start;
         this.database = database;
         this.maxBulk = Math.min(maxBulk, MAX_UNIT);
+    }
+
+    /** The commands of an append-only file, which may have annotations between them. Its offsets are positions in the file. */
+    public static CommandStream ofFile(StreamBytes file, long start) {
+        CommandStream stream = new CommandStream(file, start, 0, MAX_BULK);
+        stream.annotated = true;
+        return stream;
+    }
+
+    /** Whether bytes have arrived that are not yet a whole unit. */
+    public boolean isWithinUnit() {
+        return begin < filled;
     }
 
     /**
@@ -128,7 +143,25 @@ public final class CommandStream {
             commandsBegin = at;
             return false;
         }
+        if (first == '#' && annotated) {
+            skipAnnotation();
+            return false;
+        }
         throw malformed(at, seen(first), "'*' and the number of words of a command");
+    }
+
+    /** Skips a line such as {@code #TS:1700000000}, once all of it has arrived. */
+    private void skipAnnotation() {
+        for (int end = at; end < filled; end++) {
+            if (end - at > LONGEST_ANNOTATION) {
+                throw malformed(at, "an annotation of more than " + LONGEST_ANNOTATION + " bytes", "a command");
+            }
+            if (buffer[end] == '\n') {
+                at = end + 1;
+                commandsBegin = transaction ? commandsBegin : at;
+                return;
+            }
+        }
     }
 
     private boolean word() {
@@ -309,7 +342,11 @@ public final class CommandStream {
     }
 
     private OperatorNeededException malformed(int place, String seen, String expected) {
-        return new OperatorNeededException("Offset " + (bufferAt + place) + " of the replication stream has " + seen
-                + "; expected " + expected + ". Nothing behind it can be trusted: start a new full copy");
+        String reason = seen + "; expected " + expected;
+        return new StreamStopsException(
+                "Offset " + (bufferAt + place) + " of the replication stream has " + reason
+                        + ". Nothing behind it can be trusted: start a new full copy",
+                bufferAt + place,
+                reason);
     }
 }

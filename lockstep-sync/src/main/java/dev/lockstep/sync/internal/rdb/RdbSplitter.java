@@ -101,6 +101,15 @@ public final class RdbSplitter {
         }
     }
 
+    /** What was seen when {@link #next} threw this, without the advice for a living source. */
+    public String describe(OperatorNeededException failure) {
+        return failure.getCause() instanceof RdbDamageException damage
+                ? damage.getMessage() + ", " + place()
+                : String.valueOf(failure.getMessage())
+                        .replaceFirst("^The snapshot cannot be copied beyond ", "at ")
+                        .replaceFirst(" What arrived is not a snapshot.*", "");
+    }
+
     /** Describes the cursor's position by the nearest key. */
     private String place() {
         if (value.isOpen() && value.type() == RdbType.FUNCTION) {
@@ -246,7 +255,7 @@ public final class RdbSplitter {
                             + ", but the bytes before it give " + Long.toHexString(sum)
                             + ": they were damaged on their way or on"
                             + " disk. What was copied of them cannot be trusted; start the copy again.",
-                    new RdbDamageException("its checksum is another one"));
+                    new RdbDamageException("the checksum at its end does not match, so any value may be wrong"));
         }
     }
 

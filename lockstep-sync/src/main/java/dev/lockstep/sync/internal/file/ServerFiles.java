@@ -1,0 +1,44 @@
+package dev.lockstep.sync.internal.file;
+
+import java.nio.file.Path;
+import java.util.BitSet;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The files that together hold the data of one server.
+ *
+ * @param name the file or the manifest, for messages
+ * @param parts in the order in which a server loads them
+ * @param slots of the keys that count; null if all do
+ */
+public record ServerFiles(
+        Path name, List<Part> parts, @Nullable BitSet slots) {
+
+    /**
+     * A snapshot, commands, or a snapshot with commands after it.
+     *
+     * @param length how many of its unpacked bytes count; {@link #WHOLE} if all do
+     * @param sha256 of all its unpacked bytes; null if none was noted
+     */
+    public record Part(Path path, long length, @Nullable String sha256) {
+        public static final long WHOLE = Long.MAX_VALUE;
+    }
+
+    static ServerFiles ofFile(Path file) {
+        return new ServerFiles(file, List.of(new Part(file, Part.WHOLE, null)), null);
+    }
+
+    /** @throws OperatorNeededException if the manifest cannot be read */
+    public static ServerFiles ofManifest(Path manifest) {
+        return new ServerFiles(
+                manifest,
+                Manifest.read(manifest).entries().stream()
+                        .map(entry -> new Part(
+                                DataFile.orPacked(manifest.resolveSibling(entry.file())),
+                                Part.WHOLE,
+                                entry.pairs().get("sha256")))
+                        .toList(),
+                null);
+    }
+}

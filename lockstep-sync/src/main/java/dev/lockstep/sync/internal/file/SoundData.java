@@ -1,0 +1,211 @@
+package dev.lockstep.sync.internal.file;
+
+import dev.lockstep.sync.internal.command.CommandStream;
+import dev.lockstep.sync.internal.command.Unit;
+import dev.lockstep.sync.internal.rdb.RdbSplitter;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.SlotsMovedException;
+import dev.lockstep.sync.internal.trouble.StreamStopsException;
+import java.io.IOException;
+import java.nio.channels.ClosedByInterruptException;
+import java.nio.file.NoSuchFileException;
+import java.util.ArrayList;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Set;
+import java.util.zip.ZipException;
+import org.jspecify.annotations.Nullable;
+
+/** Reads the files of one server to their end or their first damage, and keeps them open. Confined to one thread. */
+public final class SoundData implements AutoCloseable {
+    /* Later readings stop where this one did. So a file that a running server appends to does not change under them. */
+
+    private final ServerFiles server;
+    private final List<DataFile> opened = new ArrayList<>();
+    private final List<SoundFile> files = new ArrayList<>();
+    private final Set<String> warnings = new LinkedHashSet<>();
+    private @Nullable Damage damage;
+    private long keys;
+    private long commands;
+    private long bytes;
+
+    /** Learns how far the reading is. */
+    public interface Progress {
+        void read(long bytes) throws InterruptedException;
+    }
+
+    public SoundData(ServerFiles server) {
+        this.server = server;
+    }
+
+    /** @throws OperatorNeededException if a file is not a server's, or the system does not let this process read it */
+    public void read(Progress progress) throws InterruptedException {
+        for (ServerFiles.Part part : server.parts()) {
+            try {
+                DataFile file = DataFile.open(part.path());
+                opened.add(file);
+                new Reading(file, part, progress).run();
+                file.rest();
+            } catch (NoSuchFileException e) {
+                damaged(part, 0, "it is missing, although " + server.name() + " names it");
+            } catch (ClosedByInterruptException e) {
+                throw new InterruptedException();
+            } catch (IOException e) {
+                throw DataFile.unreadable(part.path(), e);
+            }
+            if (damage != null) {
+                return;
+            }
+        }
+    }
+
+    private void damaged(ServerFiles.Part part, long at, String what) {
+        damage = new Damage(
+                part.path(),
+                at,
+                what,
+                server.parts().size() - 1 - server.parts().indexOf(part));
+    }
+
+    public ServerFiles server() {
+        return server;
+    }
+
+    public List<SoundFile> files() {
+        return files;
+    }
+
+    /** Null if all files are whole. */
+    public @Nullable Damage damage() {
+        return damage;
+    }
+
+    public Set<String> warnings() {
+        return warnings;
+    }
+
+    /** How many keys its snapshots have. */
+    public long keys() {
+        return keys;
+    }
+
+    public long commands() {
+        return commands;
+    }
+
+    /** How many unpacked bytes are sound. */
+    public long bytes() {
+        return bytes;
+    }
+
+    @Override
+    public void close() {
+        for (DataFile file : opened) {
+            try {
+                file.close();
+            } catch (IOException e) {
+                // nothing was written to it
+            }
+        }
+    }
+
+    /** The reading of one file. */
+    private final class Reading {
+        private final DataFile file;
+        private final ServerFiles.Part part;
+        private final Progress progress;
+        private long snapshotEnd;
+        private boolean snapshotIsWhole;
+        private long end;
+
+        Reading(DataFile file, ServerFiles.Part part, Progress progress) {
+            this.file = file;
+            this.part = part;
+            this.progress = progress;
+        }
+
+        void run() throws IOException, InterruptedException {
+            try {
+                if (FileKind.isSnapshot(file, server.name().equals(part.path()))) {
+                    snapshot();
+                }
+                if (damage == null && !endsWithPadding()) {
+                    commands();
+                }
+                if (damage == null && part.sha256() != null) {
+                    checksum();
+                }
+            } catch (ZipException e) {
+                damaged(part, end, "gzip says: " + e.getMessage());
+            }
+            files.add(new SoundFile(file, snapshotEnd, snapshotIsWhole, end));
+        }
+
+        private void snapshot() throws IOException, InterruptedException {
+            RdbSplitter splitter = new RdbSplitter(file);
+            try {
+                for (RdbSplitter.Item item = null; item != RdbSplitter.Item.END; ) {
+                    item = splitter.next();
+                    keys += item == RdbSplitter.Item.KEY ? 1 : 0;
+                    snapshotEnd = splitter.position();
+                    advance(snapshotEnd);
+                }
+                snapshotIsWhole = true;
+            } catch (OperatorNeededException e) {
+                damaged(part, end, splitter.describe(e));
+            } catch (SlotsMovedException e) {
+                throw new OperatorNeededException(
+                        part.path() + " was saved while whole slots were on their way to its server. Save it again", e);
+            }
+        }
+
+        /** A server ignores what follows a snapshot that is a file of its own, such as the mark of a diskless transfer. */
+        private boolean endsWithPadding() throws IOException {
+            if (!snapshotIsWhole || !String.valueOf(part.path()).matches("(?is).*\\.rdb(\\.gz)?")) {
+                return false;
+            }
+            byte[] next = file.bytes(end, 1);
+            if (next.length == 0 || next[0] == '*' || next[0] == '#') {
+                return false;
+            }
+            warnings.add(part.path() + " has more bytes after its snapshot, which ends at byte " + end
+                    + ". They are ignored, as a server would ignore them");
+            return true;
+        }
+
+        private void commands() throws IOException, InterruptedException {
+            CommandStream stream = file.commands(end, part.length());
+            try {
+                for (Unit unit = stream.next(0); unit != null; unit = stream.next(0)) {
+                    commands += unit.count();
+                    advance(unit.to());
+                }
+            } catch (StreamStopsException e) {
+                damaged(part, end, "byte " + e.offset() + " has " + e.reason());
+                return;
+            }
+            if (stream.isWithinUnit()) {
+                damaged(part, end, "it ends within a command or a transaction, as after a crash");
+            } else if (part.length() != ServerFiles.Part.WHOLE && end < part.length()) {
+                damaged(part, end, "it ends there; expected " + part.length() + " bytes");
+            }
+        }
+
+        private void checksum() throws IOException {
+            String seen = file.sha256();
+            if (!seen.equalsIgnoreCase(part.sha256())) {
+                damaged(
+                        part,
+                        end,
+                        "its SHA-256 is " + seen + ", and the manifest says " + part.sha256()
+                                + ", so any of its bytes may be wrong or missing");
+            }
+        }
+
+        private void advance(long to) throws InterruptedException {
+            bytes += to - end;
+            progress.read(to - end);
+            end = to;
+        }
+    }
+}
