@@ -1,5 +1,6 @@
 package dev.lockstep.cli;
 
+import java.util.List;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
@@ -53,6 +54,15 @@ final class CommonOptions {
     /** Whether the user typed the option, as opposed to its having its default. */
     boolean isGiven(String option) {
         return command.commandLine().getParseResult().hasMatchedOption(option);
+    }
+
+    /** @throws IllegalArgumentException if the user typed one of these options, which has no meaning for {@code what} */
+    void refuse(List<String> options, String what) {
+        for (String option : options) {
+            if (isGiven(option)) {
+                throw new IllegalArgumentException(option + " has no meaning for " + what);
+            }
+        }
     }
 
     boolean isDebug() {

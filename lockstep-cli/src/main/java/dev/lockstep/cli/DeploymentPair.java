@@ -1,6 +1,8 @@
 package dev.lockstep.cli;
 
 import dev.lockstep.topology.Deployment;
+import java.nio.file.Path;
+import java.util.List;
 import picocli.CommandLine.Option;
 
 /** The options that name the source and the target. */
@@ -11,10 +13,10 @@ final class DeploymentPair {
             paramLabel = "URI",
             required = true,
             description = "The source, best in quotes.",
-            converter = DeploymentConverter.OfSource.class,
+            converter = Source.Converter.class,
             order = 1)
     @SuppressWarnings("NullAway.Init") // picocli sets it
-    private Deployment from;
+    private Source from;
 
     @Option(
             names = "--to",
@@ -26,8 +28,18 @@ final class DeploymentPair {
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private Deployment to;
 
+    /** @throws IllegalArgumentException if the source is files */
     Deployment from() {
-        return from;
+        Deployment deployment = from.deployment();
+        if (deployment == null) {
+            throw new IllegalArgumentException("--from names files; expected a deployment. Load them with sync first");
+        }
+        return deployment;
+    }
+
+    /** The files that are the source; none if it is a deployment. */
+    List<Path> files() {
+        return from.files();
     }
 
     Deployment to() {

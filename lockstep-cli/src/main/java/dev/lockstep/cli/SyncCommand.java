@@ -2,6 +2,7 @@ package dev.lockstep.cli;
 
 import dev.lockstep.sync.CutOver;
 import dev.lockstep.sync.Existing;
+import dev.lockstep.sync.Load;
 import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.Sync;
 import dev.lockstep.sync.SyncException;
@@ -34,7 +35,9 @@ import picocli.CommandLine.Option;
             "Copies one deployment to another, and then every change, until you press Ctrl-C.",
             "The two may be of different kinds, such as a single server and a Redis Cluster. Keys that only the target"
                     + " has are removed. Nothing else may write to the target, except for other copies with --copy-name.",
-            "If the command is stopped or killed, start it again: it continues where it was, and applies nothing twice."
+            "If the command is stopped or killed, start it again: it continues where it was, and applies nothing twice.",
+            "With --from file:PATH it loads files once, and ends: a dump.rdb, an appendonlydir, an appendonly.aof, or a"
+                    + " folder that has some. Commas separate several paths."
         },
         footer = {
             "",
@@ -45,15 +48,29 @@ import picocli.CommandLine.Option;
             "For the forms of a URI see: ${ROOT-COMMAND-NAME} status --help",
             "",
             "Exit codes:",
-            "  0    stopped by Ctrl-C, or --until-caught-up or --cut-over is done",
-            "  3    the two differ at the cut-over",
-            "  130  --until-caught-up or --cut-over was stopped before it was done",
+            "  0    stopped by Ctrl-C, or --until-caught-up, --cut-over or a load is done",
+            "  3    the two differ at the cut-over, or --salvage has left something out",
+            "  130  --until-caught-up, --cut-over or a load was stopped before it was done",
             "",
-            "Example:",
-            "  ${ROOT-COMMAND-NAME} sync --from redis://old:6379 --to redis-cluster://new:7000"
+            "Examples:",
+            "  ${ROOT-COMMAND-NAME} sync --from redis://old:6379 --to redis-cluster://new:7000",
+            "  ${ROOT-COMMAND-NAME} sync --from file:dump.rdb --to redis-cluster://new:7000"
         })
 final class SyncCommand implements Callable<Integer> {
     private static final Duration SECOND = Duration.ofSeconds(1);
+    private static final List<String> NOT_FOR_FILES = List.of(
+            "--spool",
+            "--spool-size",
+            "--ignore-source-memory",
+            "--accept-loss",
+            "--psync-command",
+            "--cut-over",
+            "--compare-paused",
+            "--writes-stopped",
+            "--hold",
+            "--listen",
+            "--verify-every",
+            "--verify-rate");
 
     @Mixin
     private final DeploymentPair pair = new DeploymentPair();
@@ -86,7 +103,8 @@ final class SyncCommand implements Callable<Integer> {
             description =
                     "What to do with keys that the target already has when a copy starts from the beginning. replace:"
                             + " remove those that the source does not have. fail: refuse to start. wipe: empty the target first."
-                            + " Default: replace, but nothing is removed while the source holds no key at all.",
+                            + " Default: replace, but nothing is removed while the source holds no key at all. For files:"
+                            + " fail.",
             order = 10)
     private Existing existing = Existing.REPLACE;
 
@@ -132,6 +150,13 @@ final class SyncCommand implements Callable<Integer> {
             description = "The name of PSYNC at the source, if it was renamed there. Default: PSYNC.",
             order = 17)
     private String psyncCommand = "PSYNC";
+
+    @Option(
+            names = "--salvage",
+            description =
+                    "For files: load what is before the first damage of each server's files. Default: load nothing.",
+            order = 18)
+    private boolean salvage;
 
     @Option(
             names = "--dry-run",
@@ -198,11 +223,15 @@ final class SyncCommand implements Callable<Integer> {
         if (unattended.logs()) {
             Logging.asService();
         }
+        if (!pair.files().isEmpty()) {
+            return load(output);
+        }
         SyncSettings settings;
         Access access;
         Verify verify;
         try {
-            settings = settings();
+            common.refuse(List.of("--salvage"), "a deployment; it is for --from file:PATH");
+            settings = settings(Sync.from(pair.from()).to(pair.to()));
             access = unattended.access();
             verify = comparison().rate(unattended.verifyRate());
         } catch (IllegalArgumentException e) {
@@ -218,8 +247,22 @@ final class SyncCommand implements Callable<Integer> {
                 () -> log.stopped(spool == null ? Path.of("lockstep-spool") : spool));
     }
 
-    private SyncSettings settings() {
-        SyncSettings settings = keys.applyTo(Sync.from(pair.from()).to(pair.to()))
+    private int load(Output output) throws Exception {
+        Load load;
+        try {
+            common.refuse(NOT_FOR_FILES, "files, which are loaded once; leave it out");
+            load = Load.from(pair.files().toArray(Path[]::new))
+                    .to(pair.to())
+                    .with(this::settings)
+                    .salvage(salvage);
+        } catch (IllegalArgumentException e) {
+            throw common.misuse(e);
+        }
+        return new LoadTask(output, json, unattended.interval()).run(load, pair.to(), dryRun);
+    }
+
+    private SyncSettings settings(SyncSettings plain) {
+        SyncSettings settings = keys.applyTo(plain)
                 .keysPerSecond(rate.keys())
                 .bytesPerSecond(rate.bytes())
                 .ignoreSourceMemory(ignoreSourceMemory)

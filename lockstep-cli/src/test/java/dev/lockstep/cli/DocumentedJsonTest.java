@@ -43,6 +43,7 @@ class DocumentedJsonTest {
                 SyncFacts.class,
                 PreflightFacts.class,
                 CutOverFacts.class,
+                LoadFacts.class,
                 VerifyFacts.class,
                 UpFacts.class,
                 DrillFacts.class,

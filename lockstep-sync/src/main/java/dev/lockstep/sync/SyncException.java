@@ -3,6 +3,7 @@ package dev.lockstep.sync;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.sync.internal.trouble.SourceLostDataException;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** A copy or a comparison cannot continue. The message says what was seen, what was expected and what to do next. */
@@ -40,7 +41,7 @@ public final class SyncException extends RuntimeException {
 
     /** The failure of a start, as users see it. */
     static RuntimeException atStart(RuntimeException failure) {
-        RuntimeException seen = failure instanceof OperatorNeededException obstacle ? of(obstacle) : failure;
+        RuntimeException seen = Objects.requireNonNull(seen(failure));
         if (seen instanceof SyncException own) {
             own.serverWasNotReady = own.getCause() instanceof RetryLaterException;
         }

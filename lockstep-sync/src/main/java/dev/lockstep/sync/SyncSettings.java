@@ -340,6 +340,10 @@ public final class SyncSettings {
 
     /** @param clock monotonic nanoseconds */
     CopyContext.Options options(LongSupplier clock) {
+        return options(clock, new LeftOut(listener()));
+    }
+
+    CopyContext.Options options(LongSupplier clock, Consumer<String> leftOut) {
         return new CopyContext.Options(
                 nameOf(source),
                 selection(),
@@ -347,7 +351,7 @@ public final class SyncSettings {
                 replacesByNothing(),
                 acceptsLoss(),
                 losses(),
-                new LeftOut(listener()));
+                leftOut);
     }
 
     /** The claim of one run to the target. */

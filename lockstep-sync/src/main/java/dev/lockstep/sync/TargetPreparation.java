@@ -1,27 +1,16 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.key.KeyText;
-import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.CopyNotes;
 import dev.lockstep.sync.internal.outlet.CopyNotes.Note;
 import dev.lockstep.sync.internal.outlet.CopyRecord;
 import dev.lockstep.sync.internal.outlet.CopyRegister;
 import dev.lockstep.sync.internal.outlet.ExcludedKeys;
-import dev.lockstep.sync.internal.outlet.KeyWalk;
-import dev.lockstep.sync.internal.outlet.ReplicaWait;
-import dev.lockstep.sync.internal.outlet.Sweep;
-import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
-import dev.lockstep.sync.internal.server.Replies;
-import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.sync.internal.trouble.SourceLostDataException;
-import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -34,11 +23,6 @@ final class TargetPreparation {
      * could bring back keys that nothing would remove. */
 
     private static final Logger LOG = LoggerFactory.getLogger(TargetPreparation.class);
-
-    /** Counting stops at so many keys. */
-    private static final int MOST_COUNTED = 100_000;
-    /** If the count is only for the listener, it also stops after so many pages of about 1,000 keys. */
-    private static final int MOST_PAGES = 200;
 
     private final CopyContext context;
     private final SyncSettings settings;
@@ -93,14 +77,15 @@ final class TargetPreparation {
                 store.write(context.selection(), source.identity());
                 return store.memory();
             }
+            ExistingKeys existing = new ExistingKeys(primaries, context);
             if (settings.existing() == Existing.FAIL) {
-                checkEmpty(primaries, isAnother ? "a copy from another source has" : "no copy has");
+                existing.requireNone(isAnother ? "a copy from another source has" : "no copy has");
             }
             register.join(store.records());
             if (settings.existing() == Existing.REPLACE) {
-                announce(primaries);
+                existing.announce(settings.listener());
             } else if (settings.existing() == Existing.WIPE) {
-                empty(primaries);
+                existing.wipe();
             }
             if (isAnother) {
                 LOG.warn(
@@ -126,23 +111,6 @@ final class TargetPreparation {
                 LOG.warn("The target still has records of a copy that did not begin: {}", e.getMessage());
             }
         }
-    }
-
-    private void announce(TargetNodes primaries) throws RetryLaterException, InterruptedException {
-        Counted counted = count(primaries, MOST_PAGES);
-        if (counted.keys > 0) {
-            settings.listener().replaces(counted.keys);
-        }
-    }
-
-    private Counted count(TargetNodes primaries, int mostPages) throws RetryLaterException, InterruptedException {
-        Counted counted = new Counted();
-        KeyWalk walk = new KeyWalk(
-                primaries, new KeyWalk.Scope(SlotSets.all(), context.selection(), -1), KeyWalk.Wanted.ALL, counted);
-        for (int page = 0; page < mostPages && counted.keys < MOST_COUNTED && walk.page(); page++) {
-            // counted adds up the pages
-        }
-        return counted;
     }
 
     /** Call it once {@link #checkSame} has passed. */
@@ -187,62 +155,5 @@ final class TargetPreparation {
         }
         return "The target holds a copy of " + (remembered == null ? Selection.ALL : remembered) + ", and now that of "
                 + now + " was asked for; expected the same, or more patterns of --exclude";
-    }
-
-    private void checkEmpty(TargetNodes primaries, String who) throws RetryLaterException, InterruptedException {
-        Counted counted = count(primaries, Integer.MAX_VALUE);
-        if (counted.example != null) {
-            throw new SyncException("The target has " + (counted.keys < MOST_COUNTED ? "" : "at least ")
-                    + PreflightChecks.number(counted.keys)
-                    + " keys already, such as '" + counted.example + "' (database " + counted.database
-                    + "), and " + who + " brought them; expected none (--existing fail). Empty it, or begin with"
-                    + " --existing replace, which removes what the source does not have, or --existing wipe");
-        }
-    }
-
-    private static final class Counted implements KeyWalk.Step {
-        private long keys;
-        private @Nullable String example;
-        private int database;
-
-        @Override
-        public void take(Replies node, TargetNode primary, int where, List<byte[]> page) {
-            if (example == null && !page.isEmpty()) {
-                example = KeyText.brief(page.get(0), 0, page.get(0).length);
-                database = where;
-            }
-            keys += page.size();
-        }
-    }
-
-    private void empty(TargetNodes primaries) throws RetryLaterException, InterruptedException {
-        ReplicaWait replicated = ReplicaWait.by(primaries, context);
-        if (context.own().isNamed()) {
-            new Sweep(primaries, SlotSets.all(), context.selection()).all(-1);
-        } else {
-            flush(primaries);
-        }
-        replicated.await(context::now);
-    }
-
-    private void flush(TargetNodes primaries) throws RetryLaterException, InterruptedException {
-        for (TargetNode primary : primaries.all()) {
-            Replies node = primary.replies();
-            boolean keepsOwner = primary == primaries.of(0);
-            CompletableFuture<Reply> begun = node.send(CommandWords.of("MULTI"));
-            CompletableFuture<Reply> queued = node.send(CommandWords.of("FLUSHALL", "ASYNC"));
-            // The lease must survive the flush, or another process could take the target now.
-            List<CompletableFuture<Reply>> claim = (keepsOwner
-                            ? context.ownership().claim()
-                            : List.<CommandWords>of())
-                    .stream().map(node::send).toList();
-            CompletableFuture<Reply> done = node.send(CommandWords.of("EXEC"));
-            node.await(begun, CommandWords.of("MULTI"));
-            node.await(queued, CommandWords.of("FLUSHALL"));
-            for (CompletableFuture<Reply> each : claim) {
-                node.await(each, CommandWords.of("SET"));
-            }
-            node.await(done, CommandWords.of("EXEC"));
-        }
     }
 }

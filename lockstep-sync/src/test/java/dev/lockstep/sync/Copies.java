@@ -33,7 +33,7 @@ final class Copies {
                 .spool(spool);
     }
 
-    private static String slow(String uri) {
+    static String slow(String uri) {
         return uri.contains("#") ? uri.replace("#", SLOW + "#") : uri + SLOW;
     }
 

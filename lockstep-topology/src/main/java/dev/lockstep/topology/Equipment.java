@@ -24,7 +24,9 @@ public final class Equipment {
             "databases",
             "notify-keyspace-events");
 
-    private static final Pattern MODULE = Pattern.compile("module:name=([^,\\r\\n]+)");
+    /** Looks back for the start of the line, since a pattern that begins with plain text is found far sooner. */
+    private static final Pattern MODULE = Pattern.compile("module:name=(?<![^\\n]module:name=)([^,\\r\\n]+)");
+
     private static final Pattern PATCH = Pattern.compile("(?<=\\.\\d{1,9})\\..*");
 
     /** Valkey lists its own scripting engine as a module. */

@@ -20,6 +20,7 @@ import dev.lockstep.sync.internal.trouble.DivergenceException;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.sync.internal.trouble.SlotsMovedException;
+import dev.lockstep.sync.internal.trouble.StreamStopsException;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.LinkedHashMap;
@@ -258,8 +259,10 @@ public final class Planner {
         }
 
         private OperatorNeededException stop(String reason) {
-            return new OperatorNeededException(
-                    "The copy stops before offset " + unit.to() + " of the source's stream: " + reason);
+            return new StreamStopsException(
+                    "The copy stops before offset " + unit.to() + " of the source's stream: " + reason,
+                    unit.to(),
+                    reason);
         }
 
         private void add(SlotCommand command, ExpectedReply expected) {

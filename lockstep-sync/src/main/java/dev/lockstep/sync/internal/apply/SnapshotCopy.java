@@ -8,6 +8,7 @@ import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.rdb.Conversion;
 import dev.lockstep.sync.internal.rdb.CutValue;
 import dev.lockstep.sync.internal.rdb.DumpPayload;
+import dev.lockstep.sync.internal.rdb.FieldGrace;
 import dev.lockstep.sync.internal.rdb.Loss;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.rdb.RdbSplitter;
@@ -26,6 +27,7 @@ import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.Consumer;
+import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /** Copies one snapshot: sends the bytes of each key to the node that owns its slot. Confined to one thread. */
@@ -70,6 +72,9 @@ public final class SnapshotCopy {
     private @Nullable SnapshotWriter latest;
 
     private long keys;
+    private LongUnaryOperator keyTimes = ExpiryGrace::graced;
+    private boolean gracesFields;
+    private boolean timedFields;
 
     /**
      * @param target the target's own RDB format
@@ -94,6 +99,22 @@ public final class SnapshotCopy {
         this.route = route;
         this.target = target;
         this.splitter = new RdbSplitter(snapshot);
+    }
+
+    /**
+     * Replaces the usual expiry times: a grace for keys, and none for fields.
+     *
+     * @param ofKeys gives the time that is written for a key
+     * @param fieldGrace whether hash fields get a {@link FieldGrace}
+     */
+    public void times(LongUnaryOperator ofKeys, boolean fieldGrace) {
+        keyTimes = ofKeys;
+        gracesFields = fieldGrace;
+    }
+
+    /** Whether a hash field has got a time with {@link FieldGrace}. */
+    public boolean timedFields() {
+        return timedFields;
     }
 
     /** The snapshot's metadata, as far as it has been read. */
@@ -166,7 +187,9 @@ public final class SnapshotCopy {
         long expireAt = splitter.expireAt() < 0 ? -1 : graced(key, splitter.expireAt());
         SnapshotWriter writer = writer(route.of(slot));
         CutValue value = splitter.value();
-        if (value.fits(stamp)
+        boolean graces = gracesFields && FieldGrace.concerns(value.type());
+        if (!graces
+                && value.fits(stamp)
                 && (large.isOnePayload(writer.primary(), value.payloadLength())
                         || large.isWorthATry(writer.primary(), value.type()))) {
             writer.key(database, slot, key, value, stamp, expireAt);
@@ -174,6 +197,11 @@ public final class SnapshotCopy {
         }
         Conversion conversion = SnapshotKeys.conversion(splitter, target, losses);
         conversion.warnings().forEach(leftOut);
+        if (graces) {
+            Conversion graced = conversion.withFieldGrace();
+            timedFields |= graced != conversion;
+            conversion = graced;
+        }
         if (large.isOnePayload(writer.primary(), conversion.length())) {
             writer.converted(database, value.from(), key, conversion, expireAt);
         } else {
@@ -195,7 +223,7 @@ public final class SnapshotCopy {
 
     private long graced(RdbString key, long expireAt) {
         try {
-            return ExpiryGrace.graced(expireAt);
+            return keyTimes.applyAsLong(expireAt);
         } catch (OperatorNeededException e) {
             throw new OperatorNeededException(
                     "The key '" + SnapshotKeys.shown(key) + "' (database " + splitter.db() + ") cannot be copied: "

@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.apply;
 
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Resp;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.rdb.Conversion;
@@ -15,7 +16,7 @@ import java.io.IOException;
 import java.util.ArrayDeque;
 import org.jspecify.annotations.Nullable;
 
-/** Batches and sends a snapshot's keys to one node, and tracks the replies. Confined to one thread. */
+/** Batches and sends a snapshot's keys or a file's commands to one node, and tracks the replies. Confined to one thread. */
 final class SnapshotWriter {
     /* Consecutive plain strings of one slot go into one MSET. Without slots that costs a server half as much as RESTORE. A value
      * that does not fit into memory is streamed into one RESTORE as it is read. */
@@ -91,6 +92,19 @@ final class SnapshotWriter {
             tail(batch.rest(BATCH_BYTES), expireAt);
             flush();
         }
+    }
+
+    /** Sends a command, now or with later ones. */
+    void command(long place, int database, CommandWords words) throws RetryLaterException, InterruptedException {
+        primary.take(1);
+        gather(place, database, words);
+        flushIfFull();
+    }
+
+    /** As {@link #command}, but never sends at once. */
+    void gather(long place, int database, CommandWords words) {
+        select(place, database);
+        words.writeTo(gathered(place).command(place));
     }
 
     private void flushIfFull() throws RetryLaterException, InterruptedException {
@@ -191,6 +205,7 @@ final class SnapshotWriter {
             gathering = null;
             ByteBuf part = batch.part();
             batch.discard();
+            forgetAnswered();
             sent.add(batch);
             primary.send(part, batch.count(), batch);
         }
@@ -212,10 +227,14 @@ final class SnapshotWriter {
 
     /** The position in the snapshot before which all commands are answered; {@code place} if none is outstanding. */
     long answered(long place) {
+        forgetAnswered();
+        SnapshotBatch first = sent.isEmpty() ? gathering : sent.peek();
+        return first == null ? place : Math.min(place, first.from());
+    }
+
+    private void forgetAnswered() {
         while (!sent.isEmpty() && sent.peek().isDone()) {
             sent.remove();
         }
-        SnapshotBatch first = sent.isEmpty() ? gathering : sent.peek();
-        return first == null ? place : Math.min(place, first.from());
     }
 }

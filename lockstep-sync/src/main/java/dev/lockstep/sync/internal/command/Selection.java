@@ -16,7 +16,9 @@ import java.util.List;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The keys that a copy takes from the source and manages in the target: all, or those of some databases and patterns. Immutable.
@@ -26,8 +28,14 @@ import java.util.stream.Collectors;
  * @param databases of the source, by number; none for all
  * @param keys by their names at the source
  * @param own the keys that the copy keeps for itself, which tell whether it shares the target
+ * @param spared keys of the source that are left out because the files of another server have them; null if there are none
  */
-public record Selection(Set<Integer> databases, KeyFilter keys, KeyMap map, OwnKeys own) {
+public record Selection(
+        Set<Integer> databases,
+        KeyFilter keys,
+        KeyMap map,
+        OwnKeys own,
+        @Nullable Predicate<DatabaseKey> spared) {
 
     public static final Selection ALL = new Selection(Set.of(), KeyFilter.ALL);
     private static final List<Glob> EVERY = List.of(new Glob("*"));
@@ -44,8 +52,22 @@ public record Selection(Set<Integer> databases, KeyFilter keys, KeyMap map, OwnK
         this(databases, keys, KeyMap.NONE, OwnKeys.UNNAMED);
     }
 
+    public Selection(Set<Integer> databases, KeyFilter keys, KeyMap map, OwnKeys own) {
+        this(databases, keys, map, own, null);
+    }
+
+    /** The same selection without these keys of the source. It cannot be stored in a target. */
+    public Selection sparing(Predicate<DatabaseKey> atSource) {
+        return new Selection(databases, keys, map, own, atSource);
+    }
+
     public boolean isAll() {
-        return databases.isEmpty() && keys.isAll() && map.isNone();
+        return databases.isEmpty() && hasWholeDatabases() && map.isNone();
+    }
+
+    /** Whether it takes every key of the databases that it takes. */
+    boolean hasWholeDatabases() {
+        return keys.isAll() && spared == null;
     }
 
     public boolean hasDatabase(int database) {
@@ -55,6 +77,12 @@ public record Selection(Set<Integer> databases, KeyFilter keys, KeyMap map, OwnK
     }
 
     public boolean takes(int database, byte[] key) {
+        return matches(database, key)
+                && (spared == null
+                        || atSource(DatabaseKey.of(database, key)).stream().noneMatch(spared));
+    }
+
+    private boolean matches(int database, byte[] key) {
         if (map.isNone()) {
             return hasDatabase(database) && means(key);
         }
@@ -74,7 +102,7 @@ public record Selection(Set<Integer> databases, KeyFilter keys, KeyMap map, OwnK
 
     /** Whether the key at this place is selected. */
     public boolean takes(int database, CommandWords words, int place) {
-        return (keys.isAll() && map.isNone()) ? hasDatabase(database) : takes(database, words.bytes(place));
+        return (hasWholeDatabases() && map.isNone()) ? hasDatabase(database) : takes(database, words.bytes(place));
     }
 
     /** The same keys, under the source's databases and names. */
@@ -88,6 +116,7 @@ public record Selection(Set<Integer> databases, KeyFilter keys, KeyMap map, OwnK
 
     public boolean takesAtSource(DatabaseKey key) {
         return hasSourceDatabase(key.database())
+                && (spared == null || !spared.test(key))
                 && (map.isNone() ? means(key.bytes()) && !key.isOwn() : keys.takes(key.bytes()));
     }
 

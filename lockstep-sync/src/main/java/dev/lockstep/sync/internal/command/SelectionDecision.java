@@ -188,7 +188,7 @@ public final class SelectionDecision {
     private static Left swap(CommandWords words, Selection selection) {
         int one = Math.toIntExact(words.number(1));
         int other = Math.toIntExact(words.number(2));
-        boolean whole = selection.keys().isAll();
+        boolean whole = selection.hasWholeDatabases();
         if (!selection.hasDatabase(one) && !selection.hasDatabase(other)) {
             return NOTHING;
         }

@@ -64,6 +64,19 @@ public final class Unit {
         return new Unit(from, to, changed, databases, databaseAfter, transaction);
     }
 
+    /** The same unit with only one of its commands. */
+    public Unit only(int index) {
+        return commands.length == 1
+                ? this
+                : new Unit(
+                        from,
+                        to,
+                        new CommandWords[] {commands[index]},
+                        new int[] {databases[index]},
+                        databaseAfter,
+                        transaction);
+    }
+
     /** The database that a command acts on. */
     public int database(int index) {
         return databases[index];

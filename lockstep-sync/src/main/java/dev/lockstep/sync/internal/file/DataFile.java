@@ -70,6 +70,14 @@ public final class DataFile implements SnapshotBytes, StreamBytes, AutoCloseable
         return new OperatorNeededException(path + text, why);
     }
 
+    /** The failure of a read. An interrupt shows as one too, since it closes the file. */
+    public static OperatorNeededException failure(Path path, IOException why) throws InterruptedException {
+        if (Thread.interrupted()) {
+            throw new InterruptedException();
+        }
+        return unreadable(path, why);
+    }
+
     public Path path() {
         return path;
     }

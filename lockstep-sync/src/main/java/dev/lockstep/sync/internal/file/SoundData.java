@@ -7,7 +7,6 @@ import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.SlotsMovedException;
 import dev.lockstep.sync.internal.trouble.StreamStopsException;
 import java.io.IOException;
-import java.nio.channels.ClosedByInterruptException;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
@@ -48,10 +47,8 @@ public final class SoundData implements AutoCloseable {
                 file.rest();
             } catch (NoSuchFileException e) {
                 damaged(part, 0, "it is missing, although " + server.name() + " names it");
-            } catch (ClosedByInterruptException e) {
-                throw new InterruptedException();
             } catch (IOException e) {
-                throw DataFile.unreadable(part.path(), e);
+                throw DataFile.failure(part.path(), e);
             }
             if (damage != null) {
                 return;

@@ -65,6 +65,40 @@ public final class KeyHashes {
         }
     }
 
+    /** Adds the keys of another set with the same hash key; false if this one had any of them. Neither may have a bound. */
+    public boolean addAll(KeyHashes other) {
+        int expected = size() + other.size();
+        while (4L * expected > 3L * (table.length / 2)) {
+            grow();
+        }
+        for (int i = 0; i < other.table.length; i += 2) {
+            if (!isZero(other.table[i], other.table[i + 1])) {
+                size += put(table, other.table[i], other.table[i + 1]);
+            }
+        }
+        holdsZero |= other.holdsZero;
+        return size() == expected;
+    }
+
+    public void remove(int database, ByteBuffer key) {
+        hash(database, key);
+        holdsZero &= !isZero(hash.high(), hash.low());
+        int at = place(table, hash.high(), hash.low());
+        if (isZero(table[at], table[at + 1])) {
+            return;
+        }
+        Arrays.fill(table, at, at + 2, 0);
+        size--;
+        // A search ends at a free place, so the hashes after it move up.
+        int mask = table.length - 2;
+        for (at = (at + 2) & mask; !isZero(table[at], table[at + 1]); at = (at + 2) & mask) {
+            long high = table[at];
+            long low = table[at + 1];
+            Arrays.fill(table, at, at + 2, 0);
+            put(table, high, low);
+        }
+    }
+
     private boolean isOfPart(long high) {
         return (high & (parts - 1)) == part;
     }

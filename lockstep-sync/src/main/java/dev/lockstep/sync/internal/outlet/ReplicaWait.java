@@ -43,6 +43,13 @@ public final class ReplicaWait {
         return new ReplicaWait(context.target(), all, context.patience());
     }
 
+    /** Deletes the keys that {@link #by} writes. */
+    public static void removeMarkers(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+        for (TargetNode primary : primaries.all()) {
+            primary.replies().ask(CommandWords.of("DEL", primaries.own().waitMarker(primaries.slotOf(primary))));
+        }
+    }
+
     /** Sends WAIT, unless one is outstanding. */
     void ask() {
         if (asked.isEmpty()) {

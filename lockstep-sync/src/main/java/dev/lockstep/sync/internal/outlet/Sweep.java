@@ -20,6 +20,7 @@ import java.util.BitSet;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.IntPredicate;
+import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -111,15 +112,25 @@ public final class Sweep {
 
     /** Removes the {@link ExpiryGrace#GRACE grace} from expiry times, page by page. */
     public KeyWalk trueTimes() throws RetryLaterException, InterruptedException {
+        return trueTimes(LongUnaryOperator.identity());
+    }
+
+    /** @param written gives the time that is written for a true one */
+    public KeyWalk trueTimes(LongUnaryOperator written) throws RetryLaterException, InterruptedException {
         return new KeyWalk(
                 primaries,
                 new KeyWalk.Scope(slots, selection, -1),
                 KeyWalk.Wanted.EXPIRING,
-                (node, primary, database, keys) -> trueTimes(node, primary, keys));
+                (node, primary, database, keys) -> trueTimes(node, primary, keys, written));
     }
 
     /** Removes the grace from some keys in the selected database of one node. */
     static void trueTimes(Replies node, TargetNode primary, List<byte[]> keys)
+            throws RetryLaterException, InterruptedException {
+        trueTimes(node, primary, keys, LongUnaryOperator.identity());
+    }
+
+    private static void trueTimes(Replies node, TargetNode primary, List<byte[]> keys, LongUnaryOperator written)
             throws RetryLaterException, InterruptedException {
         if (keys.isEmpty()) {
             return;
@@ -134,7 +145,7 @@ public final class Sweep {
         for (int i = 0; i < times.length; i++) {
             if (ExpiryGrace.isGraced(times[i])) {
                 graced.add(keys.get(i));
-                late.add(number(ExpiryGrace.trueTime(times[i])));
+                late.add(number(written.applyAsLong(ExpiryGrace.trueTime(times[i]))));
             }
         }
         call(primary, graced, PEXPIREAT, late, reply -> {});

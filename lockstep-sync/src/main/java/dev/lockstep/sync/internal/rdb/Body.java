@@ -22,7 +22,7 @@ interface Body {
         } else if (as.isStream()) {
             return StreamBody.whole(value, as);
         }
-        return value.type() == RdbType.BITMAP ? new BitmapBody(value) : new CollectionBody(value, as);
+        return value.type() == RdbType.BITMAP ? new BitmapBody(value) : new CollectionBody(value, as, 0);
     }
 
     /** The value as it is. */

@@ -18,17 +18,24 @@ final class CollectionBody implements Body {
 
     private final StoredValue value;
     private final RdbType as;
+    private final long delay;
     private final long length;
     private long count;
     private long earliest = Long.MAX_VALUE;
     private long latest = Elements.NEVER;
 
-    /** Reads the value once, since the count and the earliest time stand before the elements. */
-    CollectionBody(StoredValue value, RdbType as) throws IOException, InterruptedException, RetryLaterException {
+    /**
+     * Reads the value once, since the count and the earliest time stand before the elements.
+     *
+     * @param delay how many milliseconds later each element is to expire
+     */
+    CollectionBody(StoredValue value, RdbType as, long delay)
+            throws IOException, InterruptedException, RetryLaterException {
+        this.delay = delay;
         this.value = value;
         this.as = as;
         PayloadOutput counted = PayloadOutput.counting();
-        Elements.of(value, (name, its, expireAt) -> {
+        read((name, its, expireAt) -> {
             count++;
             if (expireAt != Elements.NEVER) {
                 earliest = Math.min(earliest, expireAt);
@@ -43,6 +50,13 @@ final class CollectionBody implements Body {
                     + " ms, and Redis takes times up to " + LATEST_OF_REDIS
                     + ". Give it a time that is sooner, or leave the key out with --exclude.");
         }
+    }
+
+    private void read(Elements.Receiver receiver) throws IOException, InterruptedException, RetryLaterException {
+        Elements.of(
+                value,
+                (name, its, expireAt) ->
+                        receiver.element(name, its, expireAt == Elements.NEVER ? expireAt : expireAt + delay));
     }
 
     private boolean hasTimesOfRedis() {
@@ -62,7 +76,7 @@ final class CollectionBody implements Body {
     @Override
     public void writeTo(PayloadOutput out) throws IOException, InterruptedException, RetryLaterException {
         head(out);
-        Elements.of(value, (name, its, expireAt) -> element(out, name, its, expireAt));
+        read((name, its, expireAt) -> element(out, name, its, expireAt));
     }
 
     private void head(PayloadOutput out) throws InterruptedException, RetryLaterException {

@@ -29,6 +29,7 @@ public final class Conversion {
     private final RdbType as;
     private final KeyMarks marks;
     private final Body body;
+    private long fieldDelay;
 
     private Conversion(StoredValue value, RdbFormat target, RdbType as, Body body) {
         this.value = value;
@@ -84,6 +85,17 @@ public final class Conversion {
             throw new OperatorNeededException(
                     stamp.refusal() + " Leave the key out with --exclude, or choose another target.");
         }
+    }
+
+    /** The same value with {@link FieldGrace}; this object if the target gets no times of fields. */
+    public Conversion withFieldGrace() throws IOException, InterruptedException, RetryLaterException {
+        if (!FieldGrace.concerns(as)) {
+            return this;
+        }
+        RdbType form = as == RdbType.HASH_LISTPACK_EX ? RdbType.HASH_METADATA : as;
+        Conversion graced = new Conversion(value, target, form, new CollectionBody(value, form, FieldGrace.GRACE));
+        graced.fieldDelay = FieldGrace.GRACE;
+        return graced;
     }
 
     /** One for each thing that the target does not get. They name no key, so that each can be shown once. */
@@ -142,7 +154,7 @@ public final class Conversion {
                 }
                 builder.stream(groups.bytes(), as.has(RdbType.STREAM_2));
             } else {
-                builder.collection(body.losses().isEmpty());
+                builder.collection(body.losses().isEmpty(), fieldDelay);
             }
         } catch (RdbDamageException e) {
             throw e.in("in " + value.type());

@@ -96,12 +96,12 @@ public final class DumpPayload {
         return new StoredValue(type, SnapshotBytes.of(payload, from, end), end - from, marks, new Templates(bytes));
     }
 
-    private interface Reading<T> {
+    interface Reading<T> {
         T read() throws IOException, InterruptedException, RetryLaterException;
     }
 
     /** Bytes in memory neither wait nor fail, so only damage can go wrong. */
-    private static <T> T reading(byte[] payload, Reading<T> reading) {
+    static <T> T reading(byte[] payload, Reading<T> reading) {
         try {
             return reading.read();
         } catch (IOException | RetryLaterException | RdbDamageException e) {

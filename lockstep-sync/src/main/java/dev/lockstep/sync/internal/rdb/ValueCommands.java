@@ -32,8 +32,11 @@ final class ValueCommands {
         this.commands = commands;
     }
 
-    /** @param timed whether the target lets elements expire */
-    void collection(boolean timed) throws IOException, InterruptedException, RetryLaterException {
+    /**
+     * @param timed whether the target lets elements expire
+     * @param delay how many milliseconds later each is to expire
+     */
+    void collection(boolean timed, long delay) throws IOException, InterruptedException, RetryLaterException {
         String adding = adding();
         boolean isHash = adding.equals("HSET");
         Elements.of(value, (name, its, expireAt) -> {
@@ -49,7 +52,7 @@ final class ValueCommands {
                 expiries.add(List.of(
                         word(isHash ? "HPEXPIREAT" : "SPEXPIREAT"),
                         key,
-                        Packed.digits(expireAt),
+                        Packed.digits(expireAt + delay),
                         word(isHash ? "FIELDS" : "MEMBERS"),
                         word("1"),
                         member));

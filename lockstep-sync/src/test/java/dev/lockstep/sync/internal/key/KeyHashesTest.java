@@ -6,6 +6,7 @@ import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
 import java.util.HashSet;
 import java.util.Set;
+import java.util.stream.IntStream;
 import org.junit.jupiter.api.Test;
 
 class KeyHashesTest {
@@ -25,6 +26,20 @@ class KeyHashesTest {
             assertThat(keys.contains((i + 1) % 3, key(i)))
                     .as("in another database")
                     .isFalse();
+        }
+    }
+
+    @Test
+    void removingKeysLeavesTheOthersToBeFound() {
+        KeyHashes keys = new KeyHashes(new HashKey(1, 2));
+        KeyHashes all = new KeyHashes(new HashKey(1, 2));
+        IntStream.range(0, 20_000).forEach(i -> keys.add(0, key(i)));
+        IntStream.range(0, 20_000).forEach(i -> keys.remove(0, key(2 * i)));
+
+        assertThat(all.addAll(keys)).isTrue();
+        assertThat(all.addAll(keys)).as("they repeat").isFalse();
+        for (int i = 0; i < 20_000; i++) {
+            assertThat(keys.contains(0, key(i))).isEqualTo(i % 2 == 1).isEqualTo(all.contains(0, key(i)));
         }
     }
 

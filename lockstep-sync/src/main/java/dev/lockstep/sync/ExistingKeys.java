@@ -1,0 +1,114 @@
+package dev.lockstep.sync;
+
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.key.KeyText;
+import dev.lockstep.sync.internal.key.SlotSets;
+import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.KeyWalk;
+import dev.lockstep.sync.internal.outlet.ReplicaWait;
+import dev.lockstep.sync.internal.outlet.Sweep;
+import dev.lockstep.sync.internal.outlet.TargetNode;
+import dev.lockstep.sync.internal.outlet.TargetNodes;
+import dev.lockstep.sync.internal.server.Replies;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/** Counts, refuses or removes the selected keys that a target has before a copy or a load. Confined to one thread. */
+final class ExistingKeys {
+
+    /** Counting stops at so many keys. */
+    private static final int MOST_COUNTED = 100_000;
+    /** If the count is only for the listener, it also stops after so many pages of about 1,000 keys. */
+    private static final int MOST_PAGES = 200;
+
+    private final TargetNodes primaries;
+    private final CopyContext context;
+
+    ExistingKeys(TargetNodes primaries, CopyContext context) {
+        this.primaries = primaries;
+        this.context = context;
+    }
+
+    void announce(SyncListener listener) throws RetryLaterException, InterruptedException {
+        Counted counted = count(MOST_PAGES);
+        if (counted.keys > 0) {
+            listener.replaces(counted.keys);
+        }
+    }
+
+    private Counted count(int mostPages) throws RetryLaterException, InterruptedException {
+        Counted counted = new Counted();
+        KeyWalk walk = new KeyWalk(
+                primaries, new KeyWalk.Scope(SlotSets.all(), context.selection(), -1), KeyWalk.Wanted.ALL, counted);
+        for (int page = 0; page < mostPages && counted.keys < MOST_COUNTED && walk.page(); page++) {
+            // counted adds up the pages
+        }
+        return counted;
+    }
+
+    void remove() throws RetryLaterException, InterruptedException {
+        new Sweep(primaries, SlotSets.all(), context.selection()).all(-1);
+    }
+
+    /** @param who the words before "brought them" */
+    void requireNone(String who) throws RetryLaterException, InterruptedException {
+        Counted counted = count(Integer.MAX_VALUE);
+        if (counted.example != null) {
+            throw new SyncException("The target has " + (counted.keys < MOST_COUNTED ? "" : "at least ")
+                    + PreflightChecks.number(counted.keys)
+                    + " keys already, such as '" + counted.example + "' (database " + counted.database
+                    + "), and " + who + " brought them; expected none (--existing fail). Empty it, or begin with"
+                    + " --existing replace, which removes what the source does not have, or --existing wipe");
+        }
+    }
+
+    private static final class Counted implements KeyWalk.Step {
+        private long keys;
+        private @Nullable String example;
+        private int database;
+
+        @Override
+        public void take(Replies node, TargetNode primary, int where, List<byte[]> page) {
+            if (example == null && !page.isEmpty()) {
+                example = KeyText.brief(page.get(0), 0, page.get(0).length);
+                database = where;
+            }
+            keys += page.size();
+        }
+    }
+
+    /** Flushes all databases, unless other copies share the target. */
+    void wipe() throws RetryLaterException, InterruptedException {
+        ReplicaWait replicated = ReplicaWait.by(primaries, context);
+        if (context.own().isNamed()) {
+            remove();
+        } else {
+            flush();
+        }
+        replicated.await(context::now);
+    }
+
+    private void flush() throws RetryLaterException, InterruptedException {
+        for (TargetNode primary : primaries.all()) {
+            Replies node = primary.replies();
+            boolean keepsOwner = primary == primaries.of(0);
+            CompletableFuture<Reply> begun = node.send(CommandWords.of("MULTI"));
+            CompletableFuture<Reply> queued = node.send(CommandWords.of("FLUSHALL", "ASYNC"));
+            // The lease must survive the flush, or another process could take the target now.
+            List<CompletableFuture<Reply>> claim = (keepsOwner
+                            ? context.ownership().claim()
+                            : List.<CommandWords>of())
+                    .stream().map(node::send).toList();
+            CompletableFuture<Reply> done = node.send(CommandWords.of("EXEC"));
+            node.await(begun, CommandWords.of("MULTI"));
+            node.await(queued, CommandWords.of("FLUSHALL"));
+            for (CompletableFuture<Reply> each : claim) {
+                node.await(each, CommandWords.of("SET"));
+            }
+            node.await(done, CommandWords.of("EXEC"));
+        }
+    }
+}

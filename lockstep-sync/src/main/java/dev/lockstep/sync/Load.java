@@ -1,0 +1,141 @@
+package dev.lockstep.sync;
+
+import dev.lockstep.sync.internal.file.ServerFiles;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.NetworkThreads;
+import dev.lockstep.topology.TopologyWatcher;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.OptionalLong;
+import java.util.function.Consumer;
+import java.util.function.UnaryOperator;
+
+/**
+ * Loads the files of servers into a deployment of any kind: snapshots, append-only folders, and the append-only files of servers
+ * before 7.0. Immutable; every setter returns a new object.
+ *
+ * <pre>{@code
+ * Load.from(Path.of("dump.rdb")).to(Deployment.parse("redis-cluster://10.1.0.1")).run();
+ * }</pre>
+ *
+ * <p>It reads all files before it changes the target. Nothing else may write the selected keys meanwhile.
+ */
+public final class Load {
+
+    /** Finds the files, and reports those that it passes over. */
+    @FunctionalInterface
+    interface Search {
+        List<ServerFiles> find(Consumer<String> warnings);
+    }
+
+    private final Search search;
+    /** Has the target for a source too, which no step of a load asks. */
+    private final SyncSettings settings;
+
+    private final OptionalLong then;
+    private final boolean salvages;
+    private final LoadListener listener;
+
+    private Load(Search search, SyncSettings settings, OptionalLong then, boolean salvages, LoadListener listener) {
+        this.search = search;
+        this.settings = settings;
+        this.then = then;
+        this.salvages = salvages;
+        this.listener = listener;
+    }
+
+    /** @param then a time in the past, if each key is to have as long to live as it had at that time */
+    static Load of(Search search, Deployment target, OptionalLong then) {
+        if (target.database() != 0) {
+            throw new IllegalArgumentException("The target's URI names database " + target.database()
+                    + "; leave that out, and use --map-database 0=" + target.database());
+        }
+        return new Load(
+                search, SyncSettings.of(target, target).existing(Existing.FAIL), then, false, LoadListener.NONE);
+    }
+
+    /**
+     * Names files, or folders that have them. Each may be packed by gzip.
+     *
+     * @throws IllegalArgumentException if there is none
+     */
+    public static From from(Path... paths) {
+        if (paths.length == 0) {
+            throw new IllegalArgumentException("No path was given; expected a file or a folder");
+        }
+        return new From(List.of(paths));
+    }
+
+    /** A load whose target is still to be named. */
+    public static final class From {
+
+        private final List<Path> paths;
+
+        private From(List<Path> paths) {
+            this.paths = paths;
+        }
+
+        /** @throws IllegalArgumentException if its URI names a database */
+        public Load to(Deployment target) {
+            return of(warnings -> LoadFiles.at(paths, warnings), target, OptionalLong.empty());
+        }
+    }
+
+    /**
+     * Selects and maps keys, limits the rate, and allows losses, with the setters of a copy. Those that concern a living source have
+     * no effect. Unless {@link SyncSettings#existing} is set, a target that has one of the selected keys is refused; {@link
+     * Existing#REPLACE} removes them all before the load.
+     *
+     * @throws IllegalArgumentException if the copy gets a name, or several databases become one
+     */
+    public Load with(UnaryOperator<SyncSettings> setters) {
+        SyncSettings next = setters.apply(settings);
+        if (next.selection().own().isNamed()) {
+            throw new IllegalArgumentException(
+                    "Files are loaded once, so they need no --copy-name. Keep their keys apart with --map-prefix");
+        }
+        if (next.selection().merges()) {
+            throw new IllegalArgumentException("--map-database makes one database of several, whose keys could meet."
+                    + " Choose one of them with --databases");
+        }
+        return new Load(search, next, then, salvages, listener);
+    }
+
+    /** Loads each server's data up to its first damage. If not set, a damaged file ends the load before it changes anything. */
+    public Load salvage(boolean salvage) {
+        return new Load(search, settings, then, salvage, listener);
+    }
+
+    public Load listener(LoadListener events) {
+        return new Load(search, settings, then, salvages, events);
+    }
+
+    /**
+     * Loads the files, and waits until the target's replicas have them too.
+     *
+     * @throws dev.lockstep.topology.TopologyException if the target cannot be reached
+     * @throws SyncException if the load fails; the message says whether the target has changed
+     * @throws InterruptedException if the thread is interrupted; the listener is warned if the target holds a part of the data
+     */
+    public LoadResult run() throws InterruptedException {
+        return run(true);
+    }
+
+    /** As {@link #run}, but changes no data. It holds the target's lease meanwhile. */
+    public LoadResult check() throws InterruptedException {
+        return run(false);
+    }
+
+    private LoadResult run(boolean loads) throws InterruptedException {
+        LoadReport report = new LoadReport(listener, System::nanoTime);
+        try (NetworkThreads threads = NetworkThreads.start();
+                TopologyWatcher target = TopologyWatcher.open(settings.target(), threads.resources());
+                LoadFiles files = new LoadFiles(search.find(report::warn), report)) {
+            files.read(salvages);
+            return new LoadRun(settings, files, report).run(target, then, loads);
+        } catch (OperatorNeededException e) {
+            throw SyncException.of(e);
+        }
+    }
+}

@@ -1,0 +1,76 @@
+package dev.lockstep.sync;
+
+import dev.lockstep.sync.internal.file.FileSearch;
+import dev.lockstep.sync.internal.file.ServerFiles;
+import dev.lockstep.sync.internal.file.SoundData;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Objects;
+import java.util.function.Consumer;
+
+/** The files of a load, open from the search for damage to its end. Confined to one thread. */
+final class LoadFiles implements AutoCloseable {
+
+    private final List<SoundData> servers;
+    private final LoadReport report;
+
+    LoadFiles(List<ServerFiles> servers, LoadReport report) {
+        this.servers = servers.stream().map(SoundData::new).toList();
+        this.report = report;
+    }
+
+    /** The files of the servers at these paths. */
+    static List<ServerFiles> at(List<Path> paths, Consumer<String> warnings) {
+        return paths.stream()
+                .flatMap(path -> new FileSearch(warnings).at(path).stream())
+                .toList();
+    }
+
+    /** @throws OperatorNeededException if a file is damaged, and that is not allowed */
+    void read(boolean allowsDamage) throws InterruptedException {
+        report.begin(LoadListener.Phase.READ, 0);
+        for (SoundData server : servers) {
+            server.read(report::advance);
+            server.warnings().forEach(report::warn);
+        }
+        if (!allowsDamage && !damage().isEmpty()) {
+            throw new OperatorNeededException(String.join(".\n", damage())
+                    + ".\nThe target is unchanged. Take another copy of the files, or load what is before the damage with"
+                    + " --salvage");
+        }
+    }
+
+    List<SoundData> servers() {
+        return servers;
+    }
+
+    List<String> damage() {
+        return servers.stream()
+                .map(SoundData::damage)
+                .filter(Objects::nonNull)
+                .map(String::valueOf)
+                .toList();
+    }
+
+    long bytes() {
+        return servers.stream().mapToLong(SoundData::bytes).sum();
+    }
+
+    LoadResult result(long expired, long targetKeys) {
+        return new LoadResult(
+                servers.stream().map(server -> server.server().name()).toList(),
+                bytes(),
+                servers.stream().mapToLong(SoundData::keys).sum(),
+                servers.stream().mapToLong(SoundData::commands).sum(),
+                expired,
+                targetKeys,
+                damage(),
+                report.warnings());
+    }
+
+    @Override
+    public void close() {
+        servers.forEach(SoundData::close);
+    }
+}

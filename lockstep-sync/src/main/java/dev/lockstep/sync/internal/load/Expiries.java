@@ -1,0 +1,162 @@
+package dev.lockstep.sync.internal.load;
+
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.Selection;
+import dev.lockstep.sync.internal.key.SlotSets;
+import dev.lockstep.sync.internal.outlet.ExpiryGrace;
+import dev.lockstep.sync.internal.outlet.KeyWalk;
+import dev.lockstep.sync.internal.outlet.Sweep;
+import dev.lockstep.sync.internal.outlet.TargetNode;
+import dev.lockstep.sync.internal.outlet.TargetNodes;
+import dev.lockstep.sync.internal.rdb.FieldGrace;
+import dev.lockstep.sync.internal.server.Replies;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.OptionalLong;
+import java.util.concurrent.CompletableFuture;
+import java.util.function.LongSupplier;
+import java.util.stream.IntStream;
+
+/** Keeps keys and hash fields from expiring while commands may still need them, and sets their times afterwards. */
+final class Expiries {
+
+    private static final String FIELDS_AT_ONCE = "500";
+
+    private final boolean graced;
+    private final LongSupplier wallClock;
+    private final OptionalLong then;
+    private boolean timedFields;
+    private long expired;
+    private long later;
+
+    /**
+     * @param hasCommands whether any file has some
+     * @param then a time in the past, if each key is to have as long to live as it had at that time
+     */
+    Expiries(boolean hasCommands, OptionalLong then, LongSupplier wallClock) {
+        this.graced = hasCommands || then.isPresent();
+        this.then = then;
+        this.wallClock = wallClock;
+    }
+
+    boolean areGraced() {
+        return graced;
+    }
+
+    /** The time that is written for a key of a snapshot. */
+    long inSnapshot(long expireAt) {
+        return graced ? ExpiryGrace.graced(expireAt) : finalTime(expireAt);
+    }
+
+    private long finalTime(long expireAt) {
+        expired += expireAt + later <= wallClock.getAsLong() ? 1 : 0;
+        return Math.max(1, expireAt + later);
+    }
+
+    void noteFields(boolean timed) {
+        timedFields |= timed;
+    }
+
+    /** How many keys had expired when they got their times. */
+    long expired() {
+        return expired;
+    }
+
+    /** Removes the grace from all loaded keys and fields. */
+    void settle(TargetNodes primaries, Selection selection, Pulse pulse)
+            throws RetryLaterException, InterruptedException {
+        if (!graced) {
+            return;
+        }
+        later = then.isPresent() ? Math.max(0, wallClock.getAsLong() - then.getAsLong()) : 0;
+        if (timedFields) {
+            KeyWalk.Scope all = new KeyWalk.Scope(SlotSets.all(), selection, -1);
+            walk(new KeyWalk(primaries, all, KeyWalk.Wanted.ALL, this::settleFields), pulse);
+        }
+        walk(new Sweep(primaries, SlotSets.all(), selection).trueTimes(this::finalTime), pulse);
+    }
+
+    private static void walk(KeyWalk walk, Pulse pulse) throws RetryLaterException, InterruptedException {
+        while (walk.page()) {
+            pulse.advance(0);
+        }
+    }
+
+    /** Looks at every hash, since commands may have renamed or copied those that got a grace. */
+    private void settleFields(Replies node, TargetNode primary, int database, List<byte[]> keys)
+            throws RetryLaterException, InterruptedException {
+        List<Reply> types = ask(
+                node,
+                keys.stream().map(key -> CommandWords.of(ascii("TYPE"), key)).toList());
+        List<Page> pages = IntStream.range(0, keys.size())
+                .filter(i -> "hash".equals(Replies.text(types.get(i))))
+                .mapToObj(i -> new Page(keys.get(i), "0"))
+                .toList();
+        while (!pages.isEmpty()) {
+            pages = settlePages(node, pages);
+        }
+    }
+
+    @SuppressWarnings("ArrayRecordComponent") // never compared
+    private record Page(byte[] key, String cursor) {}
+
+    /** Returns the pages that follow. */
+    private List<Page> settlePages(Replies node, List<Page> pages) throws RetryLaterException, InterruptedException {
+        List<Reply> scanned = ask(
+                node,
+                pages.stream()
+                        .map(page -> CommandWords.of("HSCAN", "", page.cursor, "COUNT", FIELDS_AT_ONCE, "NOVALUES")
+                                .with(1, page.key))
+                        .toList());
+        List<Page> next = new ArrayList<>();
+        List<CommandWords> questions = new ArrayList<>();
+        for (int i = 0; i < pages.size(); i++) {
+            List<Reply> page = Replies.elements(scanned.get(i));
+            String cursor = String.valueOf(Replies.text(page.get(0)));
+            if (!cursor.equals("0")) {
+                next.add(new Page(pages.get(i).key, cursor));
+            }
+            List<Reply> fields = Replies.elements(page.get(1));
+            List<byte[]> words = new ArrayList<>(
+                    List.of(ascii("HPEXPIRETIME"), pages.get(i).key, ascii("FIELDS"), ascii("" + fields.size())));
+            fields.forEach(field -> words.add(Objects.requireNonNull(Replies.bytes(field))));
+            if (!fields.isEmpty()) {
+                questions.add(CommandWords.of(words.toArray(byte[][]::new)));
+            }
+        }
+        List<Reply> answers = ask(node, questions);
+        List<CommandWords> changes = new ArrayList<>();
+        for (int i = 0; i < questions.size(); i++) {
+            List<Reply> times = Replies.elements(answers.get(i));
+            for (int field = 0; field < times.size(); field++) {
+                long time = Replies.number(times.get(field), -1);
+                if (time >= FieldGrace.GRACE) {
+                    changes.add(CommandWords.of(
+                            ascii("HPEXPIREAT"),
+                            questions.get(i).bytes(1),
+                            ascii(Long.toString(time - FieldGrace.GRACE + later)),
+                            ascii("FIELDS"),
+                            ascii("1"),
+                            questions.get(i).bytes(4 + field)));
+                }
+            }
+        }
+        ask(node, changes);
+        return next;
+    }
+
+    private static List<Reply> ask(Replies node, List<CommandWords> commands)
+            throws RetryLaterException, InterruptedException {
+        List<CompletableFuture<Reply>> sent = commands.stream().map(node::send).toList();
+        List<Reply> replies = new ArrayList<>();
+        for (int i = 0; i < sent.size(); i++) {
+            replies.add(node.await(sent.get(i), commands.get(i)));
+        }
+        return replies;
+    }
+}

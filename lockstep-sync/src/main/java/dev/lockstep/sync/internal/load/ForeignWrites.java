@@ -1,0 +1,185 @@
+package dev.lockstep.sync.internal.load;
+
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
+import dev.lockstep.sync.internal.apply.FileCommands;
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.ReplicatedCommand;
+import dev.lockstep.sync.internal.command.SearchCommands;
+import dev.lockstep.sync.internal.command.Selection;
+import dev.lockstep.sync.internal.command.Unit;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.key.KeyText;
+import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.TargetNodes;
+import dev.lockstep.sync.internal.server.PassingErrors;
+import dev.lockstep.sync.internal.server.Replies;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.internal.KeySlot;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.Arrays;
+import java.util.HashSet;
+import java.util.HexFormat;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Set;
+import java.util.concurrent.CompletableFuture;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+
+/**
+ * Passes on the commands of a file whose effect Lockstep does not know: those of modules, and the scripts that servers before 7.0
+ * may write as they were called. Confined to one thread.
+ */
+final class ForeignWrites {
+    /* The target names a command's keys. A command without keys is never sent, so a file cannot configure or stop a server. */
+
+    private final TargetNodes primaries;
+    private final CopyContext context;
+    private final Selection selection;
+    private final FileCommands commands;
+    private final boolean sends;
+    private final Map<String, byte[]> scripts;
+    /** The name and the number of words of commands whose only key is their first argument. */
+    private final Set<String> simple = new HashSet<>();
+
+    /** @param scripts by their SHA-1; the files of one server share them */
+    ForeignWrites(FilePass.Target target, FileCommands commands, Map<String, byte[]> scripts) {
+        this.primaries = target.primaries();
+        this.context = target.context();
+        this.selection = target.selection();
+        this.sends = target.sends();
+        this.commands = commands;
+        this.scripts = scripts;
+    }
+
+    /** The keys that a script declares. */
+    static List<byte[]> keysOfScript(CommandWords words) {
+        return IntStream.range(3, 3 + Math.toIntExact(words.number(2)))
+                .mapToObj(words::bytes)
+                .toList();
+    }
+
+    /** Handles one command of a unit; false if it is not foreign. */
+    boolean take(Unit unit, int index) throws RetryLaterException, InterruptedException {
+        CommandWords words = unit.command(index);
+        ReplicatedCommand command = ReplicatedCommand.of(words);
+        if (command == ReplicatedCommand.SCRIPT_LOAD) {
+            remember(words.bytes(2));
+        } else if (command == ReplicatedCommand.EVAL || command == ReplicatedCommand.EVALSHA) {
+            script(unit.database(index), command == ReplicatedCommand.EVAL ? words : withBody(words));
+        } else if (command != null) {
+            return false;
+        } else if (selection.hasSourceDatabase(unit.database(index))) {
+            ofModule(unit, unit.database(index), words);
+        }
+        return true;
+    }
+
+    private void ofModule(Unit unit, int database, CommandWords words)
+            throws RetryLaterException, InterruptedException {
+        String search = SearchCommands.called(words);
+        if (search != null) {
+            context.leftOut().accept(SearchCommands.leftOut(search));
+            return;
+        }
+        int slot = slot(database, words, keys(words));
+        if (slot >= 0) {
+            commands.forward(unit, slot, selection.databaseAtTarget(database), words);
+        }
+    }
+
+    private List<byte[]> keys(CommandWords words) throws RetryLaterException, InterruptedException {
+        String form = words.name() + " " + words.count();
+        if (simple.contains(form)) {
+            return List.of(words.bytes(1));
+        }
+        byte[][] question = new byte[words.count() + 2][];
+        Arrays.setAll(question, i -> i < 2 ? ascii(i == 0 ? "COMMAND" : "GETKEYS") : words.bytes(i - 2));
+        List<byte[]> keys =
+                Replies.elements(primaries.records().replies().askOrError(CommandWords.of(question))).stream()
+                        .map(key -> Objects.requireNonNull(Replies.bytes(key)))
+                        .toList();
+        if (keys.isEmpty()) {
+            byte[] name = words.bytes(0);
+            throw new OperatorNeededException("the target does not know '" + KeyText.brief(name, 0, name.length)
+                    + "' as a command on keys. If it is a module's, load that module at the target");
+        }
+        if (keys.size() == 1 && Arrays.equals(keys.get(0), words.bytes(1))) {
+            simple.add(form);
+        }
+        return keys;
+    }
+
+    /** The slot of the target for a command with these keys; -1 if none of them is loaded. */
+    private int slot(int database, CommandWords words, List<byte[]> keys) {
+        List<DatabaseKey> named =
+                keys.stream().map(key -> DatabaseKey.of(database, key)).toList();
+        long taken = named.stream().filter(selection::takesAtSource).count();
+        if (!selection.hasSourceDatabase(database) || (taken == 0 && !keys.isEmpty())) {
+            return -1;
+        }
+        if (taken < keys.size() || selection.map().renames() || (keys.isEmpty() && !selection.isAll())) {
+            throw new OperatorNeededException(words.name() + " may write keys that are left out or renamed."
+                    + " Load this file alone and whole into a single server, and copy from there");
+        }
+        if (selection.databaseAtTarget(database) >= context.databases()) {
+            throw new OperatorNeededException(words.name() + " writes to database " + database + ", and the target has "
+                    + context.databases() + ". Choose another target, or use --map-database");
+        }
+        Set<Integer> slots = keys.stream().map(KeySlot::of).collect(Collectors.toSet());
+        if (primaries.isSharded() && slots.size() != 1) {
+            throw new OperatorNeededException(words.name() + " does not name keys of one slot, as a cluster requires."
+                    + " Load this file into a single server, and copy from there");
+        }
+        return primaries.isSharded() ? slots.iterator().next() : 0;
+    }
+
+    /** A script that failed after it had written is in the file too, so its failure does not end the load. */
+    private void script(int database, CommandWords words) throws RetryLaterException, InterruptedException {
+        remember(words.bytes(1));
+        int slot = slot(database, words, keysOfScript(words));
+        if (slot < 0) {
+            return;
+        }
+        context.leftOut()
+                .accept(
+                        "The files have scripts, which run again at the target. Expiry times that they set count from now");
+        if (sends) {
+            commands.end();
+            Replies node = primaries.of(slot).replies();
+            node.enter(selection.databaseAtTarget(database));
+            if (node.askOrError(words) instanceof Reply.Failure failure) {
+                if (PassingErrors.isPassing(failure) || failure.is("NOPERM")) {
+                    node.await(CompletableFuture.completedFuture(failure), words);
+                }
+                context.leftOut().accept("A script failed at the target: " + failure.text());
+            }
+            node.leave(selection.databaseAtTarget(database));
+        }
+    }
+
+    /** Another node of the target may have got the script's body. */
+    private CommandWords withBody(CommandWords evalsha) {
+        byte[] body = scripts.get(evalsha.text(1).toLowerCase(Locale.ROOT));
+        if (body == null) {
+            throw new OperatorNeededException("EVALSHA calls a script that no earlier command has. Have a server load"
+                    + " the file, and use its snapshot");
+        }
+        return evalsha.with(0, ascii("EVAL")).with(1, body);
+    }
+
+    private void remember(byte[] script) {
+        try {
+            scripts.put(
+                    HexFormat.of().formatHex(MessageDigest.getInstance("SHA-1").digest(script)), script);
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException("Every JVM has SHA-1", e);
+        }
+    }
+}

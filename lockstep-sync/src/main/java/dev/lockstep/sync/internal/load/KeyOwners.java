@@ -1,0 +1,108 @@
+package dev.lockstep.sync.internal.load;
+
+import dev.lockstep.sync.internal.file.SoundData;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.key.KeyHashes;
+import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import java.util.HashMap;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.function.Predicate;
+
+/**
+ * Knows which of several servers holds each key at the end of its files. Confined to one thread.
+ *
+ * <p>A key that has moved from one shard to another is in the files of both, and the first deletes it. Nor may one server's
+ * {@code FLUSHALL} remove the keys of another. So each server's commands spare the keys that another holds.
+ */
+final class KeyOwners {
+
+    /** Each key is in two sets, one of which may be growing. */
+    private static final int BYTES_PER_KEY = 128;
+
+    private final CopyContext context;
+    private final Map<SoundData, Held> held = new LinkedHashMap<>();
+    private final KeyHashes all;
+
+    KeyOwners(CopyContext context) {
+        this.context = context;
+        this.all = context.noneMet();
+    }
+
+    /** @throws OperatorNeededException if two servers hold the same key */
+    void read(List<SoundData> servers, Pulse pulse) throws RetryLaterException, InterruptedException {
+        long keys = servers.stream().mapToLong(SoundData::keys).sum();
+        if (keys * BYTES_PER_KEY > Runtime.getRuntime().maxMemory()) {
+            throw new OperatorNeededException(
+                    "The files of several servers have " + keys + " keys, and the search for a"
+                            + " key that two of them hold needs a heap of " + ((keys * BYTES_PER_KEY >> 20) + 1)
+                            + " MB. Give Java that much with -Xmx");
+        }
+        for (SoundData server : servers) {
+            Held its = new Held();
+            its.read(server, pulse);
+            boolean repeats = false;
+            for (KeyHashes database : its.byDatabase.values()) {
+                repeats |= !all.addAll(database);
+            }
+            if (repeats) {
+                KeyChanges search = key -> refuseIfRepeated(server, its, key);
+                search.read(server, pulse);
+            }
+            held.put(server, its);
+        }
+    }
+
+    private void refuseIfRepeated(SoundData server, Held its, DatabaseKey key) {
+        held.forEach((other, theirs) -> {
+            if (its.has(key) && theirs.has(key)) {
+                throw new OperatorNeededException("The " + key + " is in "
+                        + other.server().name() + " and in "
+                        + server.server().name() + "; expected each key in one server's files. Name only one node of"
+                        + " each shard, or leave the key out with --exclude");
+            }
+        });
+    }
+
+    /** The keys that another server than this one holds. */
+    Predicate<DatabaseKey> othersThan(SoundData server) {
+        Held its = Objects.requireNonNull(held.get(server));
+        return key -> !its.has(key) && all.contains(key.database(), key.name());
+    }
+
+    /** The selected keys of one server. */
+    private final class Held implements KeyChanges {
+        private final Map<Integer, KeyHashes> byDatabase = new HashMap<>();
+
+        @Override
+        public void written(DatabaseKey key) {
+            if (!key.isOwn() && context.selection().takesAtSource(key)) {
+                byDatabase
+                        .computeIfAbsent(key.database(), none -> context.noneMet())
+                        .add(key.database(), key.name());
+            }
+        }
+
+        @Override
+        public void deleted(DatabaseKey key) {
+            KeyHashes keys = byDatabase.get(key.database());
+            if (keys != null) {
+                keys.remove(key.database(), key.name());
+            }
+        }
+
+        @Override
+        public void flushed(int database) {
+            byDatabase.keySet().removeIf(number -> database < 0 || number == database);
+        }
+
+        boolean has(DatabaseKey key) {
+            KeyHashes keys = byDatabase.get(key.database());
+            return keys != null && keys.contains(key.database(), key.name());
+        }
+    }
+}

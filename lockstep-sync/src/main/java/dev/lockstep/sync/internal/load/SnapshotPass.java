@@ -1,0 +1,99 @@
+package dev.lockstep.sync.internal.load;
+
+import dev.lockstep.sync.internal.apply.ModuleTrial;
+import dev.lockstep.sync.internal.apply.SnapshotCopy;
+import dev.lockstep.sync.internal.apply.SnapshotKeys;
+import dev.lockstep.sync.internal.command.Selection;
+import dev.lockstep.sync.internal.file.SoundFile;
+import dev.lockstep.sync.internal.key.DatabaseKey;
+import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.TargetRefusedException;
+import dev.lockstep.sync.internal.rdb.ModuleData;
+import dev.lockstep.sync.internal.rdb.SnapshotBytes;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+
+/** The part of a {@link FilePass} that concerns one snapshot. Confined to one thread. */
+final class SnapshotPass implements SnapshotCopy.Watch {
+
+    private final FilePass.Target target;
+    private final CopyContext context;
+    private final Expiries expiries;
+    private final Pulse pulse;
+    private long at;
+
+    SnapshotPass(FilePass.Target target, Expiries expiries, Pulse pulse) {
+        this.target = target;
+        this.context = target.context();
+        this.expiries = expiries;
+        this.pulse = pulse;
+    }
+
+    void run(SoundFile file) throws IOException, RetryLaterException, InterruptedException {
+        SnapshotKeys keys = new SnapshotKeys(file.snapshot());
+        try {
+            if (target.sends()) {
+                load(file.snapshot());
+            } else {
+                check(keys);
+            }
+            marked(file.snapshotEnd());
+        } catch (TargetRefusedException e) {
+            throw new OperatorNeededException(
+                    file.file().path() + " cannot be loaded at "
+                            + keys.refusalAt(e.place(), String.valueOf(e.getMessage())),
+                    e);
+        } catch (OperatorNeededException e) {
+            throw new OperatorNeededException(file.file().path() + " cannot be loaded. " + e.getMessage(), e);
+        }
+    }
+
+    private void check(SnapshotKeys keys) throws IOException, RetryLaterException, InterruptedException {
+        Selection selection = target.selection();
+        keys.forEach((database, name) -> {
+            DatabaseKey key = new DatabaseKey(database, name);
+            boolean mayNotFit =
+                    database >= context.databases() || !selection.map().isNone();
+            if (mayNotFit
+                    && selection.takesAtSource(key)
+                    && selection.atTarget(key).database() >= context.databases()) {
+                throw new OperatorNeededException("The " + key + " has no place: the target has only "
+                        + (context.databases() == 1 ? "database 0" : context.databases() + " databases")
+                        + ". Choose with --databases and --map-database");
+            }
+        });
+        keys.requireAllCross(
+                context.targetFormat(),
+                new ModuleTrial(target.primaries(), selection),
+                context.losses(),
+                (database, key) -> selection.takesAtSource(DatabaseKey.of(database, key)));
+    }
+
+    private void load(SnapshotBytes snapshot) throws IOException, RetryLaterException, InterruptedException {
+        SnapshotCopy copy = new SnapshotCopy(
+                snapshot,
+                target.primaries(),
+                context.targetFormat(),
+                context.databases(),
+                target.selection(),
+                context.losses(),
+                context.leftOut());
+        copy.times(expiries::inSnapshot, expiries.areGraced());
+        copy.run(0, this);
+        expiries.noteFields(copy.timedFields());
+        copy.facts().leftOut().forEach(type -> context.leftOut().accept(ModuleData.leftOut(type)));
+    }
+
+    @Override
+    public boolean present(int database, ByteBuffer key) {
+        return true;
+    }
+
+    @Override
+    public void marked(long place) throws RetryLaterException, InterruptedException {
+        pulse.advance(place - at);
+        at = place;
+    }
+}
