@@ -212,6 +212,8 @@ class NewerCommandsIT {
                         (given.isBlank() ? other.embeddedServer() : other.serverBin(Path.of(given))).start()) {
             assumeTrue(Releases.knows(source, "HSETEX"));
             boolean keepsTimes = Releases.knows(target, "HPEXPIREAT");
+            // A copy that is behind reads a key again if the key gets a time and the target lacks it.
+            source.primary().command("HSET", "hash", "before", "0");
             SyncSettings settings = copy(source.primary().port(), target);
             try (Sync sync = Copies.inStep(settings, BOUND)) {
                 run(source.primary(), """
