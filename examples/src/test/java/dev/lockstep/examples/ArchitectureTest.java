@@ -56,7 +56,7 @@ class ArchitectureTest {
             "Watch Http",
             "topology nearcache sync drill doctor cli local",
             "TopologyWatcher Drill CopyDrill DatabaseDrill Sync Verify Observation Asker Deadline Flow NodeProxy"
-                    + " Certificates RepeatedComparison WatcherLoop TopologyMonitor Stalls Load LoadRun LoadTask");
+                    + " Certificates RepeatedComparison WatcherLoop TopologyMonitor Stalls Load LoadRun LoadProgress Restore FileCheck Backup");
 
     /** The drill draws only from a seed; sync draws keys of hashes, and names. */
     private static final Map<String, String> RANDOM = Map.of(
@@ -74,11 +74,11 @@ class ArchitectureTest {
                     && (type.isEnum() || type.isRecord() || type.isAssignableTo(Throwable.class)));
     private static final String SYNC_ROOMS =
             "No other module names `dev.lockstep.sync.internal`. Each of its packages uses only"
-                    + " itself and those named after it: `load`, `shard`, `keywise`, `apply`, `custody`, `file`, `source`, `outlet`,"
+                    + " itself and those named after it: `load`, `backup`, `shard`, `keywise`, `apply`, `custody`, `archive`, `file`, `source`, `outlet`,"
                     + " `spool`, `server`, `command`, `rdb`, `key`, `trouble`.";
     private static final String SYNC_API = "Sync SyncSettings SyncListener SyncProgress SyncException SyncMeters"
             + " Preflight Proof CutOver Existing Verify VerifyListener VerifyProgress VerifyResult Difference Part"
-            + " Load LoadListener LoadResult";
+            + " Load LoadListener LoadResult Backup BackupListener BackupState Restore FileCheck";
 
     private static final Map<String, Runnable> RULES = rules();
 

@@ -3,6 +3,9 @@ package dev.lockstep.cli;
 import dev.lockstep.topology.Deployment;
 import java.nio.file.Path;
 import java.util.List;
+import picocli.CommandLine.IModelTransformer;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Option;
 
 /** The options that name the source and the target. */
@@ -27,6 +30,19 @@ final class DeploymentPair {
             order = 2)
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private Deployment to;
+
+    /** Makes both optional, for a command that has another form too. That command checks them by itself. */
+    static final class NotRequired implements IModelTransformer {
+        @Override
+        public CommandSpec transform(CommandSpec command) {
+            for (String name : List.of("--from", "--to")) {
+                OptionSpec option = command.findOption(name);
+                command.remove(option)
+                        .addOption(option.toBuilder().required(false).build());
+            }
+            return command;
+        }
+    }
 
     /** @throws IllegalArgumentException if the source is files */
     Deployment from() {

@@ -13,7 +13,7 @@ import picocli.CommandLine.TypeConversionException;
 
 /** Reads a time such as {@code 250ms}, {@code 2s}, {@code 1.5}, {@code 5m}; a number alone is seconds. */
 final class Durations implements ITypeConverter<Duration> {
-    private static final Pattern FORM = Pattern.compile("(\\d{1,6}(?:\\.\\d{1,3})?)(ms|s|m|h|)");
+    private static final Pattern FORM = Pattern.compile("(\\d{1,6}(?:\\.\\d{1,3})?)(ms|s|m|h|d|)");
 
     @Override
     public Duration convert(String text) {
@@ -26,6 +26,7 @@ final class Durations implements ITypeConverter<Duration> {
                     case "ms" -> 1;
                     case "m" -> 60_000;
                     case "h" -> 3_600_000;
+                    case "d" -> 86_400_000;
                     default -> 1_000;
                 };
         if (millis < 1) {
@@ -36,7 +37,7 @@ final class Durations implements ITypeConverter<Duration> {
 
     private static TypeConversionException wrong(String text) {
         return new TypeConversionException(
-                "'" + text + "' is not a time above zero; expected a number of seconds or one with ms, s, m or h,"
+                "'" + text + "' is not a time above zero; expected a number of seconds or one with ms, s, m, h or d,"
                         + " such as 500ms");
     }
 

@@ -1,5 +1,6 @@
 package dev.lockstep.cli;
 
+import dev.lockstep.sync.Load;
 import dev.lockstep.sync.LoadResult;
 import dev.lockstep.topology.Deployment;
 import java.nio.file.Path;
@@ -20,7 +21,8 @@ record LoadFacts(
         List<String> damage,
         List<String> warnings) {
 
-    static LoadFacts of(LoadResult result, Deployment target, boolean dryRun) {
+    static LoadFacts run(Load load, Deployment target, boolean dryRun) throws InterruptedException {
+        LoadResult result = dryRun ? load.check() : load.run();
         return new LoadFacts(
                 1,
                 result.files().stream().map(Path::toString).toList(),
@@ -33,6 +35,10 @@ record LoadFacts(
                 result.targetKeys(),
                 result.damage(),
                 result.warnings());
+    }
+
+    ExitCode exitCode() {
+        return damage.isEmpty() ? ExitCode.OK : ExitCode.FINDINGS;
     }
 
     void print(Output output) {

@@ -15,6 +15,8 @@ import picocli.CommandLine.Mixin;
             SwitchoverCommand.class,
             SyncCommand.class,
             VerifyCommand.class,
+            BackupCommand.class,
+            RestoreCommand.class,
             DrillCommand.class,
             HelpCommand.class
         },
@@ -56,6 +58,8 @@ final class LockstepCommand implements Callable<Integer> {
                       copies a deployment, and then every change, until Ctrl-C
                   %1$s verify --from redis://old:6379 --to redis-cluster://new:7000
                       compares two deployments, and names every key that differs
+                  %1$s backup --from redis://old:6379 --dir backup
+                      keeps a snapshot and every later write, from which restore brings back any second
                   %1$s drill
                       kills servers under load, and checks whether clients keep their promises
 

@@ -4,6 +4,8 @@ import java.io.PrintWriter;
 import java.util.Arrays;
 import java.util.List;
 import org.jline.utils.AttributedString;
+import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
 import tools.jackson.databind.MapperFeature;
 import tools.jackson.databind.json.JsonMapper;
 
@@ -63,6 +65,15 @@ final class Output {
 
     void progress(String line) {
         err.println(line);
+    }
+
+    /** Prints an event or a warning on stderr, or into the log of a service. */
+    void tell(Level level, String text) {
+        if (Logging.isService()) {
+            LoggerFactory.getLogger(Output.class).atLevel(level).log("{}", text);
+        } else {
+            progress((level == Level.WARN ? "warning: " : "") + text);
+        }
     }
 
     PrintWriter err() {

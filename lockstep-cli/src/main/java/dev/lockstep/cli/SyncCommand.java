@@ -258,7 +258,16 @@ final class SyncCommand implements Callable<Integer> {
         } catch (IllegalArgumentException e) {
             throw common.misuse(e);
         }
-        return new LoadTask(output, json, unattended.interval()).run(load, pair.to(), dryRun);
+        LoadProgress progress = new LoadProgress(output, unattended.interval());
+        return StopSignal.stops(ExitCode.INTERRUPTED, () -> {
+            LoadFacts facts = LoadFacts.run(load.listener(progress), pair.to(), dryRun);
+            if (json) {
+                output.json(facts);
+            } else {
+                facts.print(output);
+            }
+            return facts.exitCode();
+        });
     }
 
     private SyncSettings settings(SyncSettings plain) {

@@ -1,27 +1,34 @@
 package dev.lockstep.cli;
 
+import dev.lockstep.sync.FileCheck;
+import dev.lockstep.sync.Load;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.sync.verify.VerifyResult;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
 
-/** {@code lockstep verify}: whether two deployments hold the same keys. */
+/** {@code lockstep verify}: whether two deployments hold the same keys, or a backup is sound. */
 @Command(
         name = "verify",
         versionProvider = VersionProvider.class,
+        modelTransformer = DeploymentPair.NotRequired.class,
         sortOptions = false,
         abbreviateSynopsis = true,
         description = {
-            "Compares two deployments, and names every key that differs.",
+            "Compares two deployments, and names every key that differs. Or checks a backup.",
             "The two may be of different kinds, such as a single server and a Redis Cluster. It compares in both"
                     + " directions: values, types, expiry, streams with their groups, and functions. It says in what a key"
                     + " differs, but never shows a value. It only reads.",
             "Applications may write to both sides meanwhile: a key that differs is checked again until the difference"
-                    + " stays."
+                    + " stays.",
+            "With a FOLDER it reads every value and command of a backup, or of the files of servers, and needs no server."
         },
         footer = {
             "",
@@ -32,14 +39,40 @@ import picocli.CommandLine.Option;
             "For the forms of a URI see: ${ROOT-COMMAND-NAME} status --help",
             "",
             "Exit codes:",
-            "  0    equal",
+            "  0    equal, or the FOLDER is sound",
             "  1    a key kept changing, there was none and --fail-on-empty was given, or the command failed",
-            "  3    different",
+            "  3    different, or the FOLDER has damage, a gap or no moment",
             "",
-            "Example:",
+            "Examples:",
+            "  ${ROOT-COMMAND-NAME} verify /var/backups/redis",
             "  ${ROOT-COMMAND-NAME} verify --from redis://old:6379 --to redis-cluster://new:7000"
         })
 final class VerifyCommand implements Callable<Integer> {
+    private static final List<String> ONLY_TO_COMPARE = List.of(
+            "--from",
+            "--to",
+            "--include",
+            "--exclude",
+            "--databases",
+            "--map-database",
+            "--map-prefix",
+            "--copy-name",
+            "--rate",
+            "--patience",
+            "--name",
+            "--fail-on-empty",
+            "--lose");
+
+    @Parameters(paramLabel = "FOLDER", arity = "0..1", description = "A backup, or the files of servers, to check.")
+    private @Nullable Path folder;
+
+    @Option(
+            names = "--deep",
+            description =
+                    "With a FOLDER: also restore it into --to, which must be empty and keeps the data, and count the keys in"
+                            + " which that differs from the living deployment --from.",
+            order = 2)
+    private boolean deep;
 
     @Mixin
     private final DeploymentPair pair = new DeploymentPair();
@@ -95,12 +128,56 @@ final class VerifyCommand implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         Output output = common.output();
-        Verify verify = plan();
-        return StopSignal.stops(ExitCode.INTERRUPTED, () -> run(verify, output));
+        Path files = folder;
+        if (files == null) {
+            Verify verify = plan();
+            return StopSignal.stops(ExitCode.INTERRUPTED, () -> run(verify, output));
+        }
+        if (files.toString().matches("(?is)(redis|valkey)[a-z-]*:/.*")) { // it may have a password
+            throw common.misuse(new IllegalArgumentException("Expected a folder. Give URIs with --from and --to"));
+        }
+        return StopSignal.stops(ExitCode.INTERRUPTED, () -> check(files, output));
+    }
+
+    private ExitCode check(Path files, Output output) throws InterruptedException {
+        LoadProgress progress = new LoadProgress(output, Duration.ofSeconds(1));
+        Load load = null;
+        Verify verify = deep ? plan() : null;
+        try {
+            common.refuse(deep ? List.of() : ONLY_TO_COMPARE, "a FOLDER without --deep");
+            if (deep) {
+                load = Load.from(files)
+                        .to(pair.to())
+                        .with(settings -> keys.applyTo(settings).lose(lose));
+            }
+        } catch (IllegalArgumentException e) {
+            throw common.misuse(e);
+        }
+        FileCheck check = FileCheck.of(files, progress);
+        VerifyFacts compared = null;
+        if (load != null && verify != null && check.verdict().compareTo(FileCheck.Verdict.GAPS) <= 0) {
+            load.listener(progress).run();
+            compared = VerifyFacts.of(pair, keys, compare(verify, output));
+        }
+        FolderFacts facts = FolderFacts.of(check, compared);
+        if (json) {
+            output.json(facts);
+        } else {
+            facts.print(output);
+        }
+        return check.verdict() == FileCheck.Verdict.SOUND ? ExitCode.OK : ExitCode.FINDINGS;
     }
 
     private Verify plan() {
         try {
+            common.refuse(
+                    folder == null ? List.of("--deep") : List.of("--fail-on-empty"),
+                    folder == null ? "two deployments; name a FOLDER too" : "a FOLDER");
+            for (String option : List.of("--from", "--to")) {
+                if (!common.isGiven(option)) {
+                    throw new IllegalArgumentException("Missing required option: '" + option + "=URI'");
+                }
+            }
             Verify verify = keys.applyTo(Verify.between(pair.from(), pair.to())).lose(lose);
             verify = rate == null ? verify : verify.rate(rate);
             verify = named == null ? verify : verify.named(named);
@@ -110,11 +187,14 @@ final class VerifyCommand implements Callable<Integer> {
         }
     }
 
-    private ExitCode run(Verify verify, Output output) throws InterruptedException {
-        VerifyResult result;
+    private static VerifyResult compare(Verify verify, Output output) throws InterruptedException {
         try (VerifyProgressLine line = new VerifyProgressLine(output)) {
-            result = verify.listener(line).run();
+            return verify.listener(line).run();
         }
+    }
+
+    private ExitCode run(Verify verify, Output output) throws InterruptedException {
+        VerifyResult result = compare(verify, output);
         VerifyFacts facts = VerifyFacts.of(pair, keys, result);
         if (json) {
             output.json(facts);

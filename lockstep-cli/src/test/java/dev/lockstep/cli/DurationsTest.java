@@ -21,7 +21,7 @@ class DurationsTest {
     }
 
     @ParameterizedTest
-    @ValueSource(strings = {"", "0", "0ms", "-1", "s", "1 s", "1d", "0.0001", "PT1S", "99999999"})
+    @ValueSource(strings = {"", "0", "0ms", "-1", "s", "1 s", "1w", "0.0001", "PT1S", "99999999"})
     void anythingElseIsRefusedWithWhatWasExpected(String text) {
         assertThatThrownBy(() -> new Durations().convert(text))
                 .isInstanceOf(TypeConversionException.class)

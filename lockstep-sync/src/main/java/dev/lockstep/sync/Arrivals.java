@@ -5,6 +5,7 @@ import dev.lockstep.sync.internal.server.ServerLinkOpener;
 import dev.lockstep.sync.internal.shard.ShardArrival;
 import dev.lockstep.sync.internal.source.PsyncName;
 import dev.lockstep.sync.internal.source.PsyncSource;
+import dev.lockstep.sync.internal.source.SourceListener;
 import dev.lockstep.sync.internal.source.SourceSettings;
 import dev.lockstep.sync.internal.spool.Spool;
 import dev.lockstep.sync.internal.spool.SpoolLimits;
@@ -27,30 +28,27 @@ final class Arrivals {
     private final TopologyWatcher watcher;
     private final EventLoopGroup loops;
     private final SourceSettings settings;
-    private final long spoolBytes;
 
     Arrivals(
             Deployment source,
             TopologyWatcher watcher,
             EventLoopGroup loops,
             String psyncCommand,
-            long spoolBytes,
             LongSupplier wallClock) {
         this.source = source;
         this.watcher = watcher;
         this.loops = loops;
-        this.spoolBytes = spoolBytes;
         this.settings = SourceSettings.of("lockstep-sync", source.mode() == Deployment.Mode.SENTINEL, wallClock)
                 .with(new PsyncName(psyncCommand));
     }
 
-    ShardArrival open(String shard, Path folder) {
+    ShardArrival open(String shard, Path folder, long spoolBytes) {
         Spool spool = Spool.open(folder, SpoolLimits.of(spoolBytes));
-        return new ShardArrival(
-                spool,
-                listener -> new PsyncSource(
-                        new ServerLinkOpener(source), loops.next(), nodesOf(shard), spool, settings, listener),
-                SOURCE_PATIENCE);
+        return new ShardArrival(spool, listener -> source(shard, spool, listener), SOURCE_PATIENCE);
+    }
+
+    PsyncSource source(String shard, Spool spool, SourceListener listener) {
+        return new PsyncSource(new ServerLinkOpener(source), loops.next(), nodesOf(shard), spool, settings, listener);
     }
 
     private PsyncSource.Nodes nodesOf(String name) {

@@ -1,5 +1,7 @@
 package dev.lockstep.sync;
 
+import dev.lockstep.sync.internal.archive.BackupFolder;
+import dev.lockstep.sync.internal.archive.Cut;
 import dev.lockstep.sync.internal.file.FileSearch;
 import dev.lockstep.sync.internal.file.ServerFiles;
 import dev.lockstep.sync.internal.file.SoundData;
@@ -20,10 +22,12 @@ final class LoadFiles implements AutoCloseable {
         this.report = report;
     }
 
-    /** The files of the servers at these paths. */
+    /** The files of the servers at these paths. Of a backup, those of its latest moment. */
     static List<ServerFiles> at(List<Path> paths, Consumer<String> warnings) {
         return paths.stream()
-                .flatMap(path -> new FileSearch(warnings).at(path).stream())
+                .flatMap(path -> BackupFolder.isOne(path)
+                        ? BackupFolder.open(path).latest().shards().stream().map(Cut.Shard::files)
+                        : new FileSearch(warnings).at(path).stream())
                 .toList();
     }
 

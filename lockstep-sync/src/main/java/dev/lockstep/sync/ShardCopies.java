@@ -56,8 +56,7 @@ final class ShardCopies implements AutoCloseable {
         this.context = context;
         this.source = source;
         this.loops = loops;
-        this.arrivals = new Arrivals(
-                settings.source(), source, loops, settings.psyncCommand(), settings.spoolBytes(), context.wallClock());
+        this.arrivals = new Arrivals(settings.source(), source, loops, settings.psyncCommand(), context.wallClock());
         this.sharded = settings.source().mode() == Deployment.Mode.CLUSTER;
     }
 
@@ -206,7 +205,7 @@ final class ShardCopies implements AutoCloseable {
     /** Starts the copy of a shard, whose record in the target has this number. */
     private void begin(int number, Shard shard) {
         ShardProgress progress = new ShardProgress(shard.name(), context::now, settings.listener());
-        ShardArrival arrival = arrivals.open(shard.name(), spool(number));
+        ShardArrival arrival = arrivals.open(shard.name(), spool(number), settings.spoolBytes());
         SourceReader reader = new SourceReader(shard.name(), nodes());
         Custody own = custody;
         ShardCopy copy = new ShardCopy(

@@ -77,12 +77,19 @@ public final class SnapshotKeys {
     public void requireAllCross(
             RdbFormat target, ModuleTrial modules, Set<Loss> allowed, BiPredicate<Integer, byte[]> copied)
             throws IOException, InterruptedException, RetryLaterException {
-        RdbSplitter keys = walk();
-        RdbSplitter.Item item = keys.next();
-        if (!Gap.between(keys.facts().format(), target).mayRefuse(allowed)) {
-            return;
+        RdbSplitter first = walk();
+        first.next();
+        if (Gap.between(first.facts().format(), target).mayRefuse(allowed)) {
+            requireEachCrosses(target, modules, allowed, copied);
         }
-        for (; item != RdbSplitter.Item.END; item = keys.next()) {
+    }
+
+    /** As {@link #requireAllCross}, but always reads the whole snapshot, and so finds every module that the target lacks. */
+    public void requireEachCrosses(
+            RdbFormat target, ModuleTrial modules, Set<Loss> allowed, BiPredicate<Integer, byte[]> copied)
+            throws IOException, InterruptedException, RetryLaterException {
+        RdbSplitter keys = walk();
+        for (RdbSplitter.Item item = keys.next(); item != RdbSplitter.Item.END; item = keys.next()) {
             RestoreStamp stamp = RestoreStamp.of(keys.value().type(), target);
             String module = keys.value().moduleType();
             String untried = module == null || modules.hasTried(module) ? null : module;

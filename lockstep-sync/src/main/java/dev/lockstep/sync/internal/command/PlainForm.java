@@ -26,7 +26,7 @@ public final class PlainForm {
      * @throws NumberFormatException if a word is not the number that it has to be
      * @throws ArithmeticException if a time is out of all bounds
      */
-    static CommandWords of(ReplicatedCommand command, CommandWords words, int database, long now) {
+    public static CommandWords of(ReplicatedCommand command, CommandWords words, int database, long now) {
         return switch (command) {
             case SET -> set(words, now);
             case SETNX, GETSET -> rename("SET", words);

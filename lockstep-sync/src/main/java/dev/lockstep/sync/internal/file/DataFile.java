@@ -115,13 +115,17 @@ public final class DataFile implements SnapshotBytes, StreamBytes, AutoCloseable
 
     /** The hash of its unpacked bytes, as {@code sha256sum} prints it. */
     String sha256() throws IOException {
+        MessageDigest hash = newSha256();
+        ByteBuffer chunk = ByteBuffer.allocate(CHUNK);
+        for (long at = 0; read(at, chunk.clear()) >= 0; at += chunk.limit()) {
+            hash.update(chunk.flip());
+        }
+        return HexFormat.of().formatHex(hash.digest());
+    }
+
+    public static MessageDigest newSha256() {
         try {
-            MessageDigest hash = MessageDigest.getInstance("SHA-256");
-            ByteBuffer chunk = ByteBuffer.allocate(CHUNK);
-            for (long at = 0; read(at, chunk.clear()) >= 0; at += chunk.limit()) {
-                hash.update(chunk.flip());
-            }
-            return HexFormat.of().formatHex(hash.digest());
+            return MessageDigest.getInstance("SHA-256");
         } catch (NoSuchAlgorithmException e) {
             throw new IllegalStateException("Every JVM has SHA-256", e);
         }

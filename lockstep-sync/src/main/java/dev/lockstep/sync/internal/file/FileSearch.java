@@ -56,6 +56,9 @@ public final class FileSearch {
     /** Prefers the append-only files to a snapshot beside them, as a server does: they are more recent. */
     private List<ServerFiles> inFolder(Path folder, int depth) throws IOException {
         List<Path> all = list(folder);
+        if (all.contains(folder.resolve("lockstep-backup"))) { // its runs are not shards
+            throw new OperatorNeededException(folder + " is a backup. Name that folder itself");
+        }
         List<Path> logs = new ArrayList<>(ending(all, ".manifest"));
         List<Path> snapshots = logs.isEmpty() ? ending(all, ".rdb") : List.of();
         List<Path> oldLogs = ending(all, ".aof");

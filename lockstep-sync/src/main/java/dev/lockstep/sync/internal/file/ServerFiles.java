@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.file;
 
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.nio.file.Path;
 import java.util.BitSet;
 import java.util.List;
@@ -18,6 +19,7 @@ public record ServerFiles(
     /**
      * A snapshot, commands, or a snapshot with commands after it.
      *
+     * @param path where it is, or its name without {@code .gz}
      * @param length how many of its unpacked bytes count; {@link #WHOLE} if all do
      * @param sha256 of all its unpacked bytes; null if none was noted
      */
@@ -30,12 +32,12 @@ public record ServerFiles(
     }
 
     /** @throws OperatorNeededException if the manifest cannot be read */
-    public static ServerFiles ofManifest(Path manifest) {
+    static ServerFiles ofManifest(Path manifest) {
         return new ServerFiles(
                 manifest,
                 Manifest.read(manifest).entries().stream()
                         .map(entry -> new Part(
-                                DataFile.orPacked(manifest.resolveSibling(entry.file())),
+                                manifest.resolveSibling(entry.file()),
                                 Part.WHOLE,
                                 entry.pairs().get("sha256")))
                         .toList(),

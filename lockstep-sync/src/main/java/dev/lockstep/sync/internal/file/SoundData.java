@@ -41,7 +41,7 @@ public final class SoundData implements AutoCloseable {
     public void read(Progress progress) throws InterruptedException {
         for (ServerFiles.Part part : server.parts()) {
             try {
-                DataFile file = DataFile.open(part.path());
+                DataFile file = DataFile.open(DataFile.orPacked(part.path()));
                 opened.add(file);
                 new Reading(file, part, progress).run();
                 file.rest();

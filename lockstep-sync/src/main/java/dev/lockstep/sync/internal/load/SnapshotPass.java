@@ -64,7 +64,7 @@ final class SnapshotPass implements SnapshotCopy.Watch {
                         + ". Choose with --databases and --map-database");
             }
         });
-        keys.requireAllCross(
+        keys.requireEachCrosses(
                 context.targetFormat(),
                 new ModuleTrial(target.primaries(), selection),
                 context.losses(),

@@ -42,8 +42,7 @@ public final class TargetLoad {
      */
     public void check(TargetNodes primaries, Pulse pulse) throws RetryLaterException, InterruptedException {
         KeyOwners owners = new KeyOwners(context);
-        boolean mayMeet = servers.size() > 1
-                && servers.stream().anyMatch(server -> server.server().slots() == null);
+        boolean mayMeet = servers.size() > 1 && !haveOwnSlots();
         if (mayMeet) {
             owners.read(servers, pulse);
         }
@@ -58,6 +57,19 @@ public final class TargetLoad {
             selections.put(server, selection);
         }
         pass(primaries, false, new Expiries(hasCommands, OptionalLong.empty(), context.wallClock()), pulse);
+    }
+
+    /** Whether the servers are the shards of one backup. */
+    private boolean haveOwnSlots() {
+        BitSet taken = new BitSet();
+        for (SoundData server : servers) {
+            BitSet slots = server.server().slots();
+            if (slots == null || slots.intersects(taken)) {
+                return false;
+            }
+            taken.or(slots);
+        }
+        return true;
     }
 
     /**

@@ -48,6 +48,15 @@ public record DeploymentIdentity(Deployment.Mode mode, String name, Set<String> 
                 && !Collections.disjoint(servers, other.servers);
     }
 
+    /** As {@link #isSame}, for what {@link #toString()} wrote. False for any other text. */
+    public boolean isSameAs(String stored) {
+        try {
+            return isSame(parse(stored));
+        } catch (IllegalArgumentException e) {
+            return false;
+        }
+    }
+
     /**
      * Reads what {@link #toString()} wrote.
      *

@@ -1,0 +1,184 @@
+package dev.lockstep.sync;
+
+import dev.lockstep.sync.internal.archive.MomentLog;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.NetworkThreads;
+import dev.lockstep.topology.TopologyWatcher;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Clock;
+import java.time.Duration;
+import java.util.List;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Keeps a snapshot of each shard of a deployment and every later write in a folder, from which {@link Restore} brings back any second.
+ * Immutable; every setter returns a new object.
+ *
+ * <pre>{@code
+ * Backup.of(Deployment.parse("redis-cluster://10.0.0.1:7000"), Path.of("backup")).once();
+ * }</pre>
+ *
+ * <p>It writes nothing to the source. Started again with the same folder, it continues.
+ */
+public final class Backup {
+
+    /** What the user may set. Only {@link #with} changes one, before it is shared. */
+    static final class Choices implements Cloneable {
+        Duration every = Duration.ofHours(24);
+        Duration keep = Duration.ofDays(7);
+
+        @Nullable
+        Duration momentEvery;
+
+        boolean packs;
+        boolean ignoresSourceMemory;
+        List<String> after = List.of();
+        String psyncCommand = "PSYNC";
+        BackupListener listener = BackupListener.NONE;
+
+        Choices copy() {
+            try {
+                return (Choices) clone();
+            } catch (CloneNotSupportedException e) {
+                throw new AssertionError(e);
+            }
+        }
+    }
+
+    private final Deployment source;
+    private final Path folder;
+    private final Choices choices;
+
+    private Backup(Deployment source, Path folder, Choices choices) {
+        this.source = source;
+        this.folder = folder;
+        this.choices = choices;
+    }
+
+    /**
+     * @param folder a new or an empty one, or a backup of the same deployment
+     * @throws IllegalArgumentException if the URI names a database
+     */
+    public static Backup of(Deployment source, Path folder) {
+        if (source.database() != 0) {
+            throw new IllegalArgumentException(
+                    "The URI names database " + source.database() + ", and a backup takes all databases; leave it out");
+        }
+        return new Backup(source, folder, new Choices());
+    }
+
+    /** How often each shard gets a new snapshot; 24 hours if not set. It gets one sooner if much is written. */
+    public Backup every(Duration time) {
+        return with(next -> next.every = checked(time));
+    }
+
+    /** How long moments are kept; 7 days if not set. The latest sound one always stays. */
+    public Backup keep(Duration time) {
+        return with(next -> next.keep = checked(time));
+    }
+
+    /** How often it makes an exact moment, as {@link #moment} does; never if not set. */
+    public Backup momentEvery(Duration time) {
+        return with(next -> next.momentEvery = checked(time));
+    }
+
+    private static Duration checked(Duration time) {
+        if (time.toSeconds() < 1) {
+            throw new IllegalArgumentException("A time of " + time.toMillis() + " ms; expected a second or more");
+        }
+        return time;
+    }
+
+    /** Packs each closed file with gzip. A server cannot load it then, but {@link Restore#into} unpacks it. Off if not set. */
+    public Backup pack(boolean pack) {
+        return with(next -> next.packs = pack);
+    }
+
+    /**
+     * Runs a program in the folder for each closed file, without a shell, and again later if it fails.
+     *
+     * @param command the program and its arguments; the file's path within the folder is added
+     */
+    public Backup after(List<String> command) {
+        return with(next -> next.after = List.copyOf(command));
+    }
+
+    /** As {@link SyncSettings#ignoreSourceMemory}. */
+    public Backup ignoreSourceMemory(boolean ignore) {
+        return with(next -> next.ignoresSourceMemory = ignore);
+    }
+
+    /** As {@link SyncSettings#psyncCommand}. */
+    public Backup psyncCommand(String name) {
+        return with(next -> next.psyncCommand = name.strip());
+    }
+
+    public Backup listener(BackupListener listener) {
+        return with(next -> next.listener = listener);
+    }
+
+    private Backup with(Consumer<Choices> change) {
+        Choices next = choices.copy();
+        change.accept(next);
+        return new Backup(source, folder, next);
+    }
+
+    /**
+     * Backs up until the thread is interrupted. No failure of the source or the disk ends it once it has begun.
+     *
+     * @throws dev.lockstep.topology.TopologyException if the source cannot be reached at the start
+     * @throws SyncException if the source refuses PSYNC, or the folder is in use or has something else
+     */
+    public void run() throws InterruptedException {
+        connected(run -> run.backUp(false));
+    }
+
+    /**
+     * As {@link #run}, but returns as soon as the folder has a sound moment that is later than this call.
+     *
+     * @throws SyncException also if it is held up for five minutes, or a file could not be handed on
+     */
+    public BackupState once() throws InterruptedException {
+        connected(run -> run.backUp(true));
+        return BackupState.of(folder);
+    }
+
+    /**
+     * Adds an exact moment to a running backup, of this process or another. It pauses the source's writes, usually for 25 ms and a tick
+     * of the server's timer, and waits until the folder has all earlier writes.
+     *
+     * @throws IllegalArgumentException unless the name has 1 to 64 of ASCII's letters and digits, '_', '.' and '-', the first a letter
+     * @throws SyncException if the name is taken, slots are moving, or no backup of this source is running
+     */
+    public BackupState moment(String name) throws InterruptedException {
+        MomentLog.checkName(name);
+        connected(run -> run.addMoment(name));
+        return BackupState.of(folder);
+    }
+
+    private interface Task {
+        void run(BackupRun run) throws IOException, RetryLaterException, InterruptedException;
+    }
+
+    private void connected(Task task) throws InterruptedException {
+        try (NetworkThreads threads = NetworkThreads.start();
+                TopologyWatcher watcher = TopologyWatcher.open(source, threads.resources());
+                BackupSource servers = new BackupSource(source, watcher, choices)) {
+            task.run(new BackupRun(servers, folder, choices, Clock.systemUTC()));
+        } catch (OperatorNeededException e) {
+            throw SyncException.atStart(e);
+        } catch (RetryLaterException e) {
+            throw SyncException.atStart(
+                    new SyncException("The source is not ready: " + e.getMessage() + ". Try again", e));
+        } catch (IOException e) {
+            if (Thread.interrupted()) {
+                throw new InterruptedException();
+            }
+            throw new SyncException("The backup in " + folder + " failed: " + e, e);
+        }
+    }
+}

@@ -1,0 +1,236 @@
+package dev.lockstep.sync;
+
+import dev.lockstep.sync.internal.archive.Archive;
+import dev.lockstep.sync.internal.archive.BackupFolder;
+import dev.lockstep.sync.internal.archive.ClosedFiles;
+import dev.lockstep.sync.internal.archive.Moment;
+import dev.lockstep.sync.internal.archive.MomentLog;
+import dev.lockstep.sync.internal.archive.Retention;
+import dev.lockstep.sync.internal.backup.MomentSource;
+import dev.lockstep.sync.internal.backup.Recorder;
+import dev.lockstep.sync.internal.backup.Recorders;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Clock;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.time.format.DateTimeFormatter;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+
+/** One run of a {@link Backup}: it takes the moments, looks after the recorders, and tidies the folder, each on its own thread. */
+final class BackupRun {
+
+    private static final long SECOND = 1_000;
+    /** A moment is asked for so long before each full second, so that it is the one that a restore to that second finds. */
+    private static final long LEAD_MILLIS = 60;
+
+    private static final Duration STALE = Duration.ofSeconds(30);
+    private static final Duration PATIENCE = Duration.ofMinutes(5);
+    private static final Duration REPEAT = Duration.ofMinutes(1);
+    private static final DateTimeFormatter AUTO = DateTimeFormatter.ofPattern(
+                    "'auto-'uuuuMMdd'T'HHmmss'Z'", Locale.ROOT)
+            .withZone(ZoneOffset.UTC);
+
+    private final BackupSource source;
+    private final Path folder;
+    private final Backup.Choices choices;
+    private final Clock clock;
+    private final Instant began;
+    private final Map<String, Instant> warned = new HashMap<>();
+    private volatile Set<Path> written = Set.of();
+    private @Nullable Instant troubledSince;
+    private Instant reportedGap;
+    private boolean sound;
+
+    BackupRun(BackupSource source, Path folder, Backup.Choices choices, Clock clock) {
+        this.source = source;
+        this.folder = folder;
+        this.choices = choices;
+        this.clock = clock;
+        this.began = clock.instant();
+        this.reportedGap = began;
+    }
+
+    void backUp(boolean once) throws IOException, RetryLaterException, InterruptedException {
+        try (Archive archive = source.open(folder)) {
+            Recorders recorders = new Recorders(
+                    new Recorder.Context(archive, choices.every, clock, choices.listener::event, this::warn),
+                    source.streams(clock));
+            ClosedFiles closed = new ClosedFiles(archive.folder(), choices.packs, choices.after);
+            Thread moments = new Thread(this::takeMoments, "lockstep-moments");
+            Thread tidying = new Thread(() -> keepTidying(archive, closed), "lockstep-tidy");
+            try {
+                moments.start();
+                while (!(turn(archive, recorders) && once)) {
+                    if (tidying.getState() == Thread.State.NEW) { // only now are the runs known that it must spare
+                        tidying.start();
+                    }
+                    if (once) {
+                        giveUpIfHeldUp();
+                    }
+                    Thread.sleep(once ? SECOND / 4 : SECOND);
+                }
+            } finally {
+                Thread.interrupted(); // each step below must be waited for
+                for (Thread thread : List.of(moments, tidying)) {
+                    thread.interrupt();
+                    thread.join();
+                }
+                recorders.endAll();
+                if (!once) {
+                    tryToTidy(archive, closed);
+                }
+            }
+            tidy(archive, closed);
+        }
+    }
+
+    /** Returns whether the folder has a sound moment of this run. */
+    private boolean turn(Archive archive, Recorders recorders) throws InterruptedException {
+        BackupFolder backup;
+        try {
+            backup = BackupFolder.open(archive.folder());
+        } catch (OperatorNeededException e) {
+            warn(String.valueOf(e.getMessage()));
+            return false;
+        }
+        recorders.turn(source.shards(), backup);
+        written = recorders.runs();
+        Instant latest = backup.latestTime().orElse(Instant.EPOCH);
+        boolean isSound = latest.isAfter(began) && latest.plus(STALE).isAfter(clock.instant());
+        if (isSound && !sound) {
+            choices.listener.event("The backup is sound up to " + latest + ", and follows the source");
+        } else if (sound && !isSound) {
+            warn("The backup has had no sound moment since " + latest);
+        }
+        sound = isSound;
+        for (BackupFolder.Gap gap : backup.gaps()) {
+            if (gap.to().isAfter(reportedGap)) {
+                reportedGap = gap.to();
+                warn("The backup has a gap from " + gap.from() + " to " + gap.to() + ", because " + gap.why());
+            }
+        }
+        return latest.isAfter(began);
+    }
+
+    private synchronized void giveUpIfHeldUp() {
+        Instant now = clock.instant();
+        if (warned.values().stream()
+                .noneMatch(time -> time.plus(REPEAT.multipliedBy(2)).isAfter(now))) {
+            troubledSince = null;
+        } else if (troubledSince == null) {
+            troubledSince = now;
+        } else if (troubledSince.plus(PATIENCE).isBefore(now)) {
+            throw new SyncException(
+                    "The backup was held up for five minutes, and has no new moment. Its warnings say why");
+        }
+    }
+
+    private synchronized void warn(String text) {
+        Instant now = clock.instant();
+        warned.values().removeIf(time -> time.plus(REPEAT).isBefore(now));
+        if (warned.putIfAbsent(text, now) == null) {
+            choices.listener.warning(text);
+        }
+    }
+
+    private void takeMoments() {
+        MomentLog log = new MomentLog(folder);
+        Instant lastExact = began;
+        try (MomentSource moments = source.moments(clock)) {
+            while (true) {
+                Thread.sleep(SECOND - (clock.millis() + LEAD_MILLIS) % SECOND);
+                try {
+                    Moment moment = moments.byClock();
+                    log.add(moment);
+                    if (choices.momentEvery != null && !moment.time().isBefore(lastExact.plus(choices.momentEvery))) {
+                        lastExact = moment.time();
+                        addExact(moments);
+                    }
+                } catch (RetryLaterException | IOException | RuntimeException e) {
+                    log.miss(String.valueOf(e.getMessage()));
+                    warn("The backup has no moment for now, because " + e.getMessage());
+                }
+            }
+        } catch (InterruptedException e) {
+            // the backup ends
+        }
+    }
+
+    private void addExact(MomentSource moments) throws InterruptedException {
+        try {
+            Moment moment = moments.exact();
+            MomentLog.addExact(folder, AUTO.format(moment.time()), moment);
+        } catch (RetryLaterException | IOException | OperatorNeededException e) {
+            warn("An exact moment is left out, because " + e.getMessage());
+        }
+    }
+
+    private void keepTidying(Archive archive, ClosedFiles closed) {
+        try {
+            while (true) {
+                Thread.sleep(tryToTidy(archive, closed) ? 2 * SECOND : 15 * SECOND);
+            }
+        } catch (InterruptedException e) {
+            // the backup ends
+        }
+    }
+
+    private boolean tryToTidy(Archive archive, ClosedFiles closed) throws InterruptedException {
+        try {
+            tidy(archive, closed);
+            return true;
+        } catch (IOException | OperatorNeededException e) {
+            if (Thread.interrupted()) {
+                throw new InterruptedException();
+            }
+            warn("A file of the backup could not be deleted, packed or handed on: " + e.getMessage());
+            return false;
+        }
+    }
+
+    private void tidy(Archive archive, ClosedFiles closed) throws IOException, InterruptedException {
+        BackupFolder backup = BackupFolder.open(archive.folder());
+        List<Path> deleted = Retention.apply(backup, clock.instant().minus(choices.keep), written);
+        deleted.forEach(run -> choices.listener.event("No kept moment needs " + run + ", so it was deleted"));
+        if (choices.packs || !choices.after.isEmpty()) {
+            closed.turn(BackupFolder.open(archive.folder()));
+        }
+    }
+
+    void addMoment(String name) throws IOException, RetryLaterException, InterruptedException {
+        if (BackupFolder.open(folder)
+                .latestTime()
+                .filter(time -> time.plus(STALE).isAfter(began))
+                .isEmpty()) {
+            throw new SyncException("The backup in " + folder + " has no moment of the last " + STALE.toSeconds()
+                    + " s; expected a running one. Start lockstep backup, and wait until it is sound");
+        }
+        Path file = MomentLog.exact(folder, name);
+        if (Files.exists(file)) {
+            throw new SyncException("The backup has a moment '" + name + "' already. Choose another name");
+        }
+        try (MomentSource moments = source.moments(clock)) {
+            MomentLog.addExact(folder, name, moments.exact());
+        }
+        Instant until = clock.instant().plus(STALE);
+        while (!BackupFolder.open(folder).exactMoments().containsKey(name)) {
+            if (clock.instant().isAfter(until)) {
+                Files.delete(file);
+                throw new SyncException("The writes up to the moment '" + name + "' have not reached " + folder
+                        + " within " + STALE.toSeconds()
+                        + " s, so the moment is dropped. Check that the backup runs, with this source");
+            }
+            Thread.sleep(SECOND / 10);
+        }
+    }
+}

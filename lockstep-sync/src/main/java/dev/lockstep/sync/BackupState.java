@@ -1,0 +1,67 @@
+package dev.lockstep.sync;
+
+import dev.lockstep.sync.internal.archive.BackupFolder;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+
+/**
+ * What the folder of a backup can restore. A moment is <em>sound</em> if all files that it needs are there with their sizes; their
+ * checksums are not compared. Immutable.
+ *
+ * @param deployment whose data it holds, without secrets
+ * @param oldest the first sound moment; empty if there is none
+ * @param latest the last sound moment; empty if there is none
+ * @param moments the sound exact moments, oldest first
+ * @param gaps the times between the oldest and the latest moment that cannot be restored, oldest first
+ * @param bytes the size of all its files
+ * @param damage a sentence for each file that is missing, has another size or cannot be parsed
+ */
+public record BackupState(
+        String deployment,
+        Optional<Instant> oldest,
+        Optional<Instant> latest,
+        List<BackupState.Moment> moments,
+        List<BackupState.Gap> gaps,
+        long bytes,
+        List<String> damage) {
+
+    /** An exact moment: all shards were in its state at once. */
+    public record Moment(String name, Instant time) {}
+
+    /** The time between two sound moments in which there is none, and its cause. */
+    public record Gap(Instant from, Instant to, String why) {}
+
+    public BackupState {
+        moments = List.copyOf(moments);
+        gaps = List.copyOf(gaps);
+        damage = List.copyOf(damage);
+    }
+
+    /**
+     * Looks at a folder. It reads no file of data and writes nothing, and a backup may be running.
+     *
+     * @throws SyncException if the folder is no backup, has a newer format, or cannot be read
+     */
+    public static BackupState of(Path folder) {
+        try {
+            BackupFolder backup = BackupFolder.open(folder);
+            return new BackupState(
+                    backup.deployment(),
+                    backup.oldestTime(),
+                    backup.latestTime(),
+                    backup.exactMoments().entrySet().stream()
+                            .map(one -> new Moment(one.getKey(), one.getValue()))
+                            .toList(),
+                    backup.gaps().stream()
+                            .map(gap -> new Gap(gap.from(), gap.to(), gap.why()))
+                            .toList(),
+                    backup.bytes(),
+                    backup.damage());
+        } catch (OperatorNeededException e) {
+            throw SyncException.of(e);
+        }
+    }
+}

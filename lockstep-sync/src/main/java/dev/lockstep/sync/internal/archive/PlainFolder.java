@@ -1,0 +1,77 @@
+package dev.lockstep.sync.internal.archive;
+
+import dev.lockstep.sync.internal.file.SoundData;
+import dev.lockstep.sync.internal.file.SoundFile;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+import java.nio.channels.FileChannel;
+import java.nio.file.Path;
+import java.util.Map;
+
+/** Writes the data of one shard as the folder of a server, unpacked and cut off at a moment. */
+public final class PlainFolder {
+
+    private static final int CHUNK = 1 << 20;
+
+    private PlainFolder() {}
+
+    /**
+     * Makes a folder for each shard. They get their names only when all are whole, since a server would start from half of one.
+     *
+     * @param shards by the names of their folders
+     * @throws OperatorNeededException if {@code into} is not empty or cannot be written; nothing is left in it then
+     */
+    public static void write(Map<String, SoundData> shards, Path into, SoundData.Progress progress)
+            throws InterruptedException {
+        Path draft = into.resolve(".unfinished");
+        try {
+            if (!PrivateFiles.list(into).isEmpty()) {
+                throw new OperatorNeededException(into + " has files; expected a new or an empty folder");
+            }
+            PrivateFiles.folder(draft);
+            try {
+                for (Map.Entry<String, SoundData> shard : shards.entrySet()) {
+                    write(shard.getValue(), draft.resolve(shard.getKey()), progress);
+                }
+                for (String name : shards.keySet()) {
+                    PrivateFiles.rename(draft.resolve(name), into.resolve(name));
+                }
+            } finally {
+                PrivateFiles.delete(draft);
+            }
+        } catch (IOException e) {
+            if (Thread.interrupted()) {
+                throw new InterruptedException();
+            }
+            throw new OperatorNeededException(into + " cannot be written: " + e + ". Choose another folder", e);
+        }
+    }
+
+    private static void write(SoundData shard, Path folder, SoundData.Progress progress)
+            throws IOException, InterruptedException {
+        PrivateFiles.folder(folder.resolve(RunFile.FOLDER));
+        StringBuilder manifest = new StringBuilder();
+        for (int number = 0; number < shard.files().size(); number++) {
+            Path to = RunFile.open(folder, number, 0).plain();
+            copy(shard.files().get(number), to, progress);
+            manifest.append(
+                    "file " + to.getFileName() + (number == 0 ? " seq 1 type b\n" : " seq " + number + " type i\n"));
+        }
+        PrivateFiles.replace(RunFile.manifest(folder), manifest.toString());
+    }
+
+    private static void copy(SoundFile from, Path to, SoundData.Progress progress)
+            throws IOException, InterruptedException {
+        try (FileChannel out = PrivateFiles.create(to)) {
+            ByteBuffer chunk = ByteBuffer.allocate(CHUNK);
+            for (long at = 0; at < from.end(); at += chunk.limit()) {
+                from.file().fill(at, chunk.clear().limit((int) Math.min(CHUNK, from.end() - at)));
+                PrivateFiles.write(out, chunk.flip());
+                progress.read(chunk.limit());
+            }
+            out.force(true);
+        }
+        from.file().rest();
+    }
+}

@@ -1,0 +1,140 @@
+package dev.lockstep.sync.internal.archive;
+
+import dev.lockstep.topology.Position;
+import java.io.IOException;
+import java.nio.file.NoSuchFileException;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Optional;
+import java.util.function.BiPredicate;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/** Joins moments and runs: which moments are sound, which runs they need, and where moments are missing. Immutable. */
+final class Timeline {
+
+    /** Moments that are further apart than this have a gap between them. */
+    static final Duration LONGEST_STEP = Duration.ofSeconds(5);
+
+    private static final String NO_DATA = "the backup lacks the writes of a shard";
+
+    /**
+     * Sound moments of one file that follow each other, and need the same runs.
+     *
+     * @param gap why moments are missing before it; null if none are
+     */
+    record Stretch(
+            MomentFile file,
+            Moment first,
+            Moment last,
+            List<Run> runs,
+            @Nullable String gap) {}
+
+    private final List<Run> runs;
+    private final BiPredicate<Run, Position> holds;
+    private final List<Stretch> stretches = new ArrayList<>();
+    private final List<Stretch> exact = new ArrayList<>();
+    private final List<String> damage = new ArrayList<>();
+    private @Nullable String missing;
+
+    Timeline(List<Run> runs, BiPredicate<Run, Position> holds, List<MomentFile> byClock, List<MomentFile> named)
+            throws IOException {
+        this.runs = runs;
+        this.holds = holds;
+        for (MomentFile file : byClock) {
+            try {
+                add(file);
+            } catch (NoSuchFileException e) {
+                missing = NO_DATA; // a running backup has just deleted it
+            } catch (IllegalArgumentException e) {
+                missing = file.path() + " is damaged: " + e.getMessage();
+                damage.add(missing);
+            }
+        }
+        for (MomentFile file : named) {
+            List<Run> needed = runsOf(file.first());
+            if (!needed.isEmpty()) {
+                exact.add(new Stretch(file, file.first(), file.first(), needed, null));
+            }
+        }
+        exact.sort(Comparator.comparing(one -> one.first().time()));
+    }
+
+    private void add(MomentFile file) throws IOException {
+        missing = file.gap() == null ? missing : file.gap();
+        List<Run> needed = runsOf(file.first());
+        if (!needed.isEmpty() && needed.equals(runsOf(file.last()))) {
+            begin(file, file.first(), file.last(), needed); // offsets only grow, so these runs hold all between
+            return;
+        }
+        List<Run> before = List.of();
+        for (Moment moment : file.all()) {
+            needed = runsOf(moment);
+            if (needed.isEmpty()) {
+                missing = missing == null ? NO_DATA : missing;
+            } else if (needed.equals(before)) {
+                Stretch last = stretches.remove(stretches.size() - 1);
+                stretches.add(new Stretch(file, last.first, moment, needed, last.gap));
+            } else {
+                begin(file, moment, moment, needed);
+            }
+            before = needed;
+        }
+    }
+
+    private void begin(MomentFile file, Moment first, Moment last, List<Run> needed) {
+        String gap = null;
+        if (!stretches.isEmpty()) {
+            Instant before = stretches.get(stretches.size() - 1).last.time();
+            boolean isFar = first.time().isAfter(before.plus(LONGEST_STEP));
+            gap = missing == null && isFar ? "the backup has no moment of that time" : missing;
+        }
+        stretches.add(new Stretch(file, first, last, needed, gap));
+        missing = null;
+    }
+
+    /** For each position the run with the latest snapshot that holds it; none if one position is in no run. */
+    private List<Run> runsOf(Moment moment) {
+        List<Run> needed = new ArrayList<>();
+        for (Position position : moment.positions()) {
+            Run best = null;
+            for (Run run : runs) {
+                if ((best == null || run.start() >= best.start()) && holds.test(run, position)) {
+                    best = run;
+                }
+            }
+            if (best == null) {
+                return List.of();
+            }
+            needed.add(best);
+        }
+        return needed;
+    }
+
+    /** The moments by the clock, in the order in which they were taken. */
+    List<Stretch> stretches() {
+        return stretches;
+    }
+
+    /** The sound exact moments, oldest first. */
+    List<Stretch> exact() {
+        return exact;
+    }
+
+    Stream<Stretch> all() {
+        return Stream.concat(stretches.stream(), exact.stream());
+    }
+
+    /** The stretch that ends with the latest sound moment. The order counts, since the clock may have been set back. */
+    Optional<Stretch> latest() {
+        Stream<Stretch> last = stretches.stream().skip(Math.max(0, stretches.size() - 1));
+        return Stream.concat(exact.stream(), last).max(Comparator.comparing(one -> one.last.time()));
+    }
+
+    List<String> damage() {
+        return damage;
+    }
+}

@@ -1,0 +1,304 @@
+package dev.lockstep.sync.internal.backup;
+
+import dev.lockstep.sync.internal.archive.Archive;
+import dev.lockstep.sync.internal.archive.RunWriter;
+import dev.lockstep.sync.internal.command.CommandStream;
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.PlainForm;
+import dev.lockstep.sync.internal.command.ReplicatedCommand;
+import dev.lockstep.sync.internal.command.Unit;
+import dev.lockstep.sync.internal.rdb.RdbSplitter;
+import dev.lockstep.sync.internal.rdb.SnapshotBytes;
+import dev.lockstep.sync.internal.source.PsyncSource;
+import dev.lockstep.sync.internal.source.SourceListener;
+import dev.lockstep.sync.internal.source.SourceState;
+import dev.lockstep.sync.internal.spool.Generation;
+import dev.lockstep.sync.internal.spool.Spool;
+import dev.lockstep.sync.internal.spool.SpoolLimits;
+import dev.lockstep.sync.internal.spool.StreamStart;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.sync.internal.trouble.SlotsMovedException;
+import dev.lockstep.sync.internal.trouble.StreamStopsException;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Clock;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Collections;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.TimeUnit;
+import java.util.function.BiFunction;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Writes what one replication connection brings into a run, and into a new run whenever the source cannot continue. It outlasts all
+ * failures, on a thread of its own.
+ */
+public final class Recorder {
+
+    private static final Duration COMMIT_EVERY = Duration.ofMillis(500);
+    private static final long LOOK_MILLIS = 50;
+    private static final Duration PAUSE = Duration.ofSeconds(2);
+    private static final Duration LONGEST_PAUSE = Duration.ofMinutes(10);
+    /** The disk is the only limit. */
+    private static final SpoolLimits LIMITS = new SpoolLimits(1L << 50, 16 << 20);
+
+    /**
+     * What all recorders of a backup share.
+     *
+     * @param every the age at which a new snapshot is due
+     * @param events receives a line for each new run
+     * @param warnings receives a line for each failure
+     */
+    public record Context(
+            Archive archive, Duration every, Clock clock, Consumer<String> events, Consumer<String> warnings) {}
+
+    private final Context context;
+    private final int shard;
+    private final BiFunction<Spool, SourceListener, PsyncSource> connect;
+    private final Thread thread = new Thread(this::keepRecording, "lockstep-recorder");
+    private volatile @Nullable Path run;
+    private volatile boolean stopped;
+    private volatile boolean due;
+    private volatile long start = -1;
+    private volatile long end = -1;
+    /** Whether the thread may be interrupted, which would close a file that it writes. Guarded by this. */
+    private boolean interruptible = true;
+
+    private Duration pauseAfterSnapshot = PAUSE;
+
+    /** @param run the one to continue; null to begin with a snapshot */
+    public Recorder(
+            Context context, int shard, @Nullable Path run, BiFunction<Spool, SourceListener, PsyncSource> connect) {
+        this.context = context;
+        this.shard = shard;
+        this.run = run;
+        this.connect = connect;
+        thread.setDaemon(true);
+    }
+
+    public Recorder start() {
+        thread.start();
+        return this;
+    }
+
+    /** The run that it writes; null before its first snapshot is whole. */
+    public @Nullable Path run() {
+        return run;
+    }
+
+    /** Whether its run should be followed by a new one. */
+    public boolean isDue() {
+        return due;
+    }
+
+    /** Whether a later recorder has a run, and this one has all up to that run's snapshot, or has stalled. */
+    public boolean isReplacedBy(Recorder later) {
+        return later.run != null
+                && (end >= later.start || later.end - later.start > 1L << 30 || run == null || later.due);
+    }
+
+    private void keepRecording() {
+        try {
+            while (!stopped) {
+                try {
+                    connectOnce();
+                } catch (IOException | RetryLaterException | RuntimeException e) {
+                    if (!stopped) {
+                        warn(
+                                e instanceof IOException
+                                        ? "cannot be written: " + e.getMessage()
+                                        : "is held up: " + e.getMessage());
+                        // Each snapshot costs the source a fork, so a disk that stays full must not ask for many.
+                        Thread.sleep((run == null ? pauseAfterSnapshot : PAUSE).toMillis());
+                    }
+                }
+            }
+        } catch (InterruptedException e) {
+            // it was stopped
+        }
+    }
+
+    private void warn(String what) {
+        context.warnings.accept("The backup of shard-" + shard + " " + what);
+    }
+
+    private void connectOnce() throws IOException, RetryLaterException, InterruptedException {
+        Path folder = context.archive.newSpool();
+        SourceListener listener = new SourceListener() {
+            @Override
+            public void refused(String why) {
+                warn("receives nothing: " + why);
+            }
+
+            @Override
+            public void waiting(String why) {
+                refused(why);
+            }
+        };
+        try (Spool spool = Spool.open(folder, LIMITS);
+                PsyncSource source = connect.apply(spool, listener)) {
+            Path former = run;
+            if (former == null) {
+                source.start();
+            } else {
+                try (RunWriter writer = RunWriter.resume(former, context.clock.instant())) {
+                    Generation generation = spool.beginStream(writer.end());
+                    source.start();
+                    follow(writer, generation, spool, source);
+                }
+            }
+            while (!stopped) {
+                Generation generation = awaitSnapshot(spool, source);
+                try (RunWriter writer = begin(generation)) {
+                    follow(writer, generation, spool, source);
+                }
+            }
+        } finally {
+            Spool.remove(folder);
+        }
+    }
+
+    private Generation awaitSnapshot(Spool spool, PsyncSource source) throws RetryLaterException, InterruptedException {
+        run = null;
+        due = false;
+        pauseAfterSnapshot = Collections.min(List.of(pauseAfterSnapshot.multipliedBy(2), LONGEST_PAUSE));
+        while (true) {
+            check(source);
+            Generation generation = spool.current();
+            if (generation != null && generation.snapshot() != null) {
+                return generation;
+            }
+            Thread.sleep(LOOK_MILLIS);
+        }
+    }
+
+    private static void check(PsyncSource source) throws RetryLaterException {
+        if (source.state() instanceof SourceState.Stopped stop) {
+            throw new RetryLaterException(stop.why());
+        }
+    }
+
+    private RunWriter begin(Generation generation) throws IOException, InterruptedException {
+        SnapshotBytes snapshot = Objects.requireNonNull(generation.snapshot());
+        StreamStart origin = generation.origin();
+        Path folder = context.archive.newRun(shard);
+        RunWriter writer = RunWriter.begin(
+                folder,
+                snapshot,
+                new StreamStart(origin.history(), origin.offset(), databaseOf(snapshot)),
+                context.clock.instant());
+        start = origin.offset();
+        end = start;
+        run = folder;
+        context.events.accept("A new snapshot is in " + folder);
+        return writer;
+    }
+
+    /** A replica's stream does not say which database is selected where it begins; its snapshot does. */
+    private static int databaseOf(SnapshotBytes snapshot) throws IOException, InterruptedException {
+        RdbSplitter splitter = new RdbSplitter(snapshot);
+        try {
+            splitter.next();
+        } catch (OperatorNeededException e) {
+            // The notes come first. A server can load a type that this release does not know.
+        }
+        return (int) Math.max(0, splitter.facts().number("repl-stream-db", 0));
+    }
+
+    /** Returns when it is stopped, or when the source has begun a new snapshot. */
+    private void follow(RunWriter writer, Generation generation, Spool spool, PsyncSource source)
+            throws IOException, RetryLaterException, InterruptedException {
+        setInterruptible(false);
+        try {
+            generation.releaseSnapshot();
+            StreamStart from = writer.end();
+            CommandStream stream =
+                    new CommandStream(generation.stream(), from.offset(), from.database(), Long.MAX_VALUE);
+            Instant began = context.clock.instant();
+            for (boolean more = true; more && !stopped; ) {
+                boolean replaced = spool.current() != generation;
+                more = !readAWhile(stream, writer, generation) || !replaced;
+                Instant now = context.clock.instant();
+                writer.commit(now);
+                end = writer.end().offset();
+                due = writer.isDue(context.every, now);
+                pauseAfterSnapshot = now.isAfter(began.plusSeconds(60)) ? PAUSE : pauseAfterSnapshot;
+                generation.release(end);
+                check(source);
+            }
+            writer.finish();
+            generation.discard("its run has ended");
+        } catch (SlotsMovedException | StreamStopsException e) {
+            writer.finish();
+            run = null;
+            throw e;
+        } finally {
+            setInterruptible(true);
+        }
+    }
+
+    /** Returns whether it has reached the end of what has arrived. */
+    private boolean readAWhile(CommandStream stream, RunWriter writer, Generation generation)
+            throws IOException, InterruptedException {
+        long since = context.clock.millis();
+        boolean atEnd = false;
+        while (!stopped && Math.abs(context.clock.millis() - since) < COMMIT_EVERY.toMillis()) {
+            Unit unit = stream.next(TimeUnit.MILLISECONDS.toNanos(LOOK_MILLIS));
+            atEnd = unit == null;
+            if (unit != null) {
+                writer.follow(generation.historyAt(unit.to()));
+                writer.append(unit, i -> kept(unit, i, generation));
+            }
+        }
+        String history = generation.history(); // a new primary may have written nothing yet
+        if (generation.end() == writer.end().offset()) {
+            writer.follow(history);
+        }
+        return atEnd;
+    }
+
+    /** The command as a plain server can load it at any later time; null if it changes no data. */
+    private @Nullable CommandWords kept(Unit unit, int index, Generation generation) {
+        CommandWords words = unit.command(index);
+        ReplicatedCommand command = ReplicatedCommand.of(words);
+        if (command == null) {
+            return words;
+        }
+        return switch (command) {
+            case PUBLISH, SPUBLISH, PING, REPLCONF, OPINFO, CLUSTER_SETSLOT -> null;
+            case TRIMSLOTS, CLUSTER_SYNCSLOTS, CLUSTER_FLUSHSLOT ->
+                throw new SlotsMovedException("the source moves whole slots at once, which needs a new snapshot");
+            default ->
+                PlainForm.countsFromThen(command, words)
+                        ? PlainForm.of(
+                                command,
+                                words,
+                                unit.database(index),
+                                generation.arrivals().of(unit.to()).at().orElse(context.clock.millis()))
+                        : words;
+        };
+    }
+
+    private synchronized void setInterruptible(boolean now) throws InterruptedException {
+        interruptible = now;
+        if (!now && Thread.interrupted()) {
+            throw new InterruptedException();
+        }
+    }
+
+    /** Gives up a snapshot that is arriving, and closes the last increment. */
+    public synchronized void stop() {
+        stopped = true;
+        if (interruptible) {
+            thread.interrupt();
+        }
+    }
+
+    public void join() throws InterruptedException {
+        thread.join();
+    }
+}

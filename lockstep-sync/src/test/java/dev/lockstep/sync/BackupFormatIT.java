@@ -1,0 +1,92 @@
+package dev.lockstep.sync;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
+
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalRedis;
+import dev.lockstep.topology.Deployment;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Locale;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+
+/** A stored backup of format 1, made of Redis 6.2. Every later release must restore it, and find its damage. */
+class BackupFormatIT {
+
+    private static final Path STORED = Path.of("src/test/resources/backup-format-1");
+    private static final String DATA = "shard-0/run-1/appendonlydir/appendonly.aof.";
+
+    @TempDir
+    Path folder;
+
+    @BeforeEach
+    void copy() throws IOException {
+        try (Stream<Path> all = Files.walk(STORED)) {
+            for (Path file : all.filter(Files::isRegularFile).toList()) {
+                Path copy = folder.resolve(STORED.relativize(file));
+                Files.createDirectories(copy.getParent());
+                Files.copy(file, copy);
+            }
+        }
+    }
+
+    private FileCheck check() throws InterruptedException {
+        return FileCheck.of(folder, LoadListener.NONE);
+    }
+
+    @Test
+    void itIsRestored() throws InterruptedException {
+        assertThat(check().verdict()).isEqualTo(FileCheck.Verdict.SOUND);
+        try (LocalDeployment target = LocalRedis.standalone().start()) {
+            Deployment uri = Deployment.parse(Copies.slow(target.uri()));
+            Restore.named(folder, "marked").to(uri).run();
+            assertThat(target.primary().command("LRANGE", "list", "0", "-1"))
+                    .isEqualTo(List.of("in the snapshot", "before the moment"));
+
+            Load latest = Restore.latest(folder).to(uri);
+            assertThatThrownBy(latest::run).hasMessageContaining("keys already");
+            assertThat(latest.with(settings -> settings.existing(Existing.WIPE))
+                            .run()
+                            .targetKeys())
+                    .isEqualTo(2);
+            assertThat(target.primary().command("LINDEX", "list", "2")).isEqualTo("after it");
+        }
+    }
+
+    @ParameterizedTest
+    @CsvSource({"1.base.rdb, snapshot, checksum", "1.incr.aof, moment, SHA-256"})
+    void aChangedValueIsFound(String name, String word, String finding) throws Exception {
+        Path file = folder.resolve(DATA + name);
+        String bytes = Files.readString(file, StandardCharsets.ISO_8859_1);
+        Files.writeString(file, bytes.replace(word, word.toUpperCase(Locale.ROOT)), StandardCharsets.ISO_8859_1);
+
+        assertThat(check().damage()).singleElement().asString().contains(name, finding);
+        assertThatThrownBy(() -> Restore.latest(folder).into(folder.resolve("into"), LoadListener.NONE))
+                .hasMessageContaining(finding);
+        assertThat(folder.resolve("into")).doesNotExist();
+    }
+
+    @Test
+    void aMissingIncrementIsNotTakenForAnEarlierEnd() throws Exception {
+        Files.delete(folder.resolve(DATA + "1.incr.aof"));
+
+        assertThat(check().verdict()).isEqualTo(FileCheck.Verdict.DAMAGED);
+        assertThatThrownBy(() -> Restore.latest(folder)).hasMessageContaining("1.incr.aof is missing");
+    }
+
+    @Test
+    void aLaterFormatIsRefused() throws IOException {
+        Files.writeString(folder.resolve("lockstep-backup"), "lockstep-backup 2\n");
+
+        assertThatThrownBy(this::check).hasMessageContaining("has format 2");
+    }
+}
