@@ -59,7 +59,7 @@ final class LockstepCommand implements Callable<Integer> {
                   %1$s verify --from redis://old:6379 --to redis-cluster://new:7000
                       compares two deployments, and names every key that differs
                   %1$s backup --from redis://old:6379 --dir backup
-                      keeps a snapshot and every later write, from which restore brings back any second
+                      keeps a snapshot and every later write, until Ctrl-C
                   %1$s drill
                       kills servers under load, and checks whether clients keep their promises
 

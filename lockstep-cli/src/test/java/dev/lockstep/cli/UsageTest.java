@@ -31,6 +31,8 @@ class UsageTest {
                       copies a deployment, and then every change, until Ctrl-C
                   lockstep verify --from redis://old:6379 --to redis-cluster://new:7000
                       compares two deployments, and names every key that differs
+                  lockstep backup --from redis://old:6379 --dir backup
+                      keeps a snapshot and every later write, until Ctrl-C
                   lockstep drill
                       kills servers under load, and checks whether clients keep their promises
 
@@ -193,7 +195,7 @@ class UsageTest {
         assertThat(Run.of("snyc", "--json").err()).contains("Did you mean: lockstep sync?");
         assertThat(Run.of("help", "Switch").err()).contains("Did you mean: lockstep watch or lockstep switchover?");
         assertThat(Run.of("frobnicate").err())
-                .contains("The commands are up, status, doctor, watch, switchover, sync, verify, drill, help.");
+                .contains("The commands are up, status, doctor, watch, switchover, sync, verify, backup, restore, drill, help.");
     }
 
     @ParameterizedTest

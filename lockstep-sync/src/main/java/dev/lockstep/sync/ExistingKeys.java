@@ -13,6 +13,7 @@ import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.List;
+import java.util.Locale;
 import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
@@ -58,7 +59,7 @@ final class ExistingKeys {
         Counted counted = count(Integer.MAX_VALUE);
         if (counted.example != null) {
             throw new SyncException("The target has " + (counted.keys < MOST_COUNTED ? "" : "at least ")
-                    + PreflightChecks.number(counted.keys)
+                    + String.format(Locale.ROOT, "%,d", counted.keys)
                     + " keys already, such as '" + counted.example + "' (database " + counted.database
                     + "), and " + who + " brought them; expected none (--existing fail). Empty it, or begin with"
                     + " --existing replace, which removes what the source does not have, or --existing wipe");

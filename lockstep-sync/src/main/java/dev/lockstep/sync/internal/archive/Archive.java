@@ -8,7 +8,7 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Set;
-import java.util.TreeMap;
+import java.util.NavigableMap;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 
@@ -116,7 +116,7 @@ public final class Archive implements AutoCloseable {
     /** The name for a shard's next run. */
     public synchronized Path newRun(int shard) throws IOException {
         Path its = PrivateFiles.folder(folder.resolve(Run.SHARD + shard));
-        TreeMap<Integer, Path> runs = PrivateFiles.numbered(its, Run.PREFIX);
+        NavigableMap<Integer, Path> runs = PrivateFiles.numbered(its, Run.PREFIX);
         int number = Math.max(lastRun.getOrDefault(shard, 0), runs.isEmpty() ? 0 : runs.lastKey()) + 1;
         lastRun.put(shard, number);
         return its.resolve(Run.PREFIX + number);

@@ -6,7 +6,7 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.TreeMap;
+import java.util.NavigableMap;
 import org.jspecify.annotations.Nullable;
 
 /** Writes the moments of a backup. Confined to one thread. */
@@ -39,7 +39,7 @@ public final class MomentLog {
         }
         try {
             if (gap != null || !head.equals(moment.head()) || moment.time().isAfter(begun.plus(LONGEST_FILE))) {
-                TreeMap<Integer, Path> all = PrivateFiles.numbered(PrivateFiles.folder(folder), "");
+                NavigableMap<Integer, Path> all = PrivateFiles.numbered(PrivateFiles.folder(folder), "");
                 file = folder.resolve(Integer.toString(all.isEmpty() ? 1 : all.lastKey() + 1));
                 head = moment.head();
                 begun = moment.time();

@@ -15,6 +15,7 @@ import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileAttribute;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
+import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
@@ -72,7 +73,7 @@ final class PrivateFiles {
     }
 
     /** The entries of a folder whose names are a prefix and a number, by that number; none if there is no such folder. */
-    static TreeMap<Integer, Path> numbered(Path folder, String prefix) throws IOException {
+    static NavigableMap<Integer, Path> numbered(Path folder, String prefix) throws IOException {
         TreeMap<Integer, Path> found = new TreeMap<>();
         for (Path entry : list(folder)) {
             String name = entry.getFileName().toString();
