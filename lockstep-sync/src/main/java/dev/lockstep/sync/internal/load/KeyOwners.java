@@ -39,7 +39,7 @@ final class KeyOwners {
         if (keys * BYTES_PER_KEY > Runtime.getRuntime().maxMemory()) {
             throw new OperatorNeededException(
                     "The files of several servers have " + keys + " keys, and the search for a"
-                            + " key that two of them hold needs a heap of " + ((keys * BYTES_PER_KEY >> 20) + 1)
+                            + " key that two of them hold needs a heap of " + (((keys * BYTES_PER_KEY) >> 20) + 1)
                             + " MB. Give Java that much with -Xmx");
         }
         for (SoundData server : servers) {
