@@ -195,7 +195,8 @@ class UsageTest {
         assertThat(Run.of("snyc", "--json").err()).contains("Did you mean: lockstep sync?");
         assertThat(Run.of("help", "Switch").err()).contains("Did you mean: lockstep watch or lockstep switchover?");
         assertThat(Run.of("frobnicate").err())
-                .contains("The commands are up, status, doctor, watch, switchover, sync, verify, backup, restore, drill, help.");
+                .contains(
+                        "The commands are up, status, doctor, watch, switchover, sync, verify, backup, restore, drill, help.");
     }
 
     @ParameterizedTest
