@@ -19,7 +19,8 @@ import java.util.concurrent.TimeUnit;
 
 /** Takes a target, checks files against it, and loads them. Serves once. Confined to one thread. */
 final class LoadRun {
-    /* A failover of the target may lose any of the last writes, and commands must not run twice. So the load then begins anew. */
+    /* The target may lose its last writes in a failover, and no command may run twice. So this class then removes the loaded keys,
+     * and loads the files again. */
 
     private static final int ATTEMPTS = 3;
     private static final long LOOK_MILLIS = 200;

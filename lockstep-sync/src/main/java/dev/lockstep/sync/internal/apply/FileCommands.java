@@ -27,7 +27,8 @@ import java.util.Map;
  * <p>All expiry times get a grace, since the commands were written when the keys had not expired.
  */
 public final class FileCommands implements AutoCloseable {
-    /* Nobody reads the target yet, and a load that fails begins anew. So the commands need no transactions and no checkpoints. */
+    /* No application reads the target yet, and after a failure the caller loads all files again. So this class needs no transactions
+     * and no checkpoints. */
 
     private final TargetNodes primaries;
     private final RdbFormat format;
