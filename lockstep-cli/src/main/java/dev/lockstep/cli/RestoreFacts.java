@@ -1,6 +1,7 @@
 package dev.lockstep.cli;
 
 import dev.lockstep.sync.Restore;
+import java.math.BigDecimal;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -37,7 +38,7 @@ record RestoreFacts(
             output.line("redis-server --appendonly yes --dir '" + folder.path.replace("'", "'\\''") + "'"
                     + (folders.size() > 1 ? "  # slots " + folder.slots : ""));
         }
-        String when = time + " (" + epochMillis / 1000 + ")";
+        String when = time + " (" + BigDecimal.valueOf(epochMillis, 3) + ")";
         if (load != null && !load.damage().isEmpty()) {
             output.line("Because of the damage, this is not the whole moment " + when + ".");
         } else if (exact) {

@@ -1,6 +1,7 @@
 package dev.lockstep.cli;
 
 import dev.lockstep.sync.Restore;
+import java.math.BigDecimal;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.time.OffsetDateTime;
@@ -29,8 +30,12 @@ record Until(@Nullable Instant time, @Nullable String name) {
             if (text.matches("[A-Za-z].*")) {
                 return new Until(null, text);
             }
-            if (text.matches("@?\\d{9,10}")) {
-                return new Until(Instant.ofEpochSecond(Long.parseLong(text.replace("@", ""))), null);
+            if (text.matches("@?\\d{9,10}(\\.\\d{1,9})?")) {
+                return new Until(
+                        Instant.ofEpochMilli(new BigDecimal(text.replace("@", ""))
+                                .movePointRight(3)
+                                .longValue()),
+                        null);
             }
             try {
                 String iso = text.toUpperCase(Locale.ROOT)

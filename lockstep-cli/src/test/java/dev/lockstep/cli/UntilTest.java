@@ -18,6 +18,7 @@ class UntilTest {
                 "2026-12-22 14:10:00 UTC",
                 "2026-12-22T09:10:00,000-05:00",
                 "1797948600",
+                "1797948600.0004",
                 "@1797948600"
             })
     void oneTimeHasManyForms(String text) {

@@ -11,7 +11,10 @@ import dev.lockstep.sync.internal.spool.Spool;
 import dev.lockstep.sync.internal.spool.SpoolLimits;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Role;
+import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.TopologyWatcher;
 import io.netty.channel.EventLoopGroup;
 import java.nio.file.Path;
@@ -70,6 +73,23 @@ final class Arrivals {
                         .flatMap(shard -> shard.nodes())
                         .noneMatch(known -> known.address().equals(node) && !known.reachable());
             }
+
+            @Override
+            public boolean hasLeft(NodeAddress node) {
+                return watcher.current().shards().stream()
+                        .anyMatch(shard -> shard.name().equals(name) && goesOnWithout(shard, node));
+            }
         };
+    }
+
+    private static boolean goesOnWithout(Shard shard, NodeAddress node) {
+        Node primary = shard.primary();
+        return primary != null
+                && primary.reachable()
+                && !primary.address().equals(node)
+                && shard.replicas().stream()
+                        .filter(replica -> replica.address().equals(node))
+                        .map(Node::info)
+                        .allMatch(info -> info != null && info.role() == Role.PRIMARY);
     }
 }

@@ -114,7 +114,7 @@ public final class Backup {
 
     /** As {@link SyncSettings#psyncCommand}. */
     public Backup psyncCommand(String name) {
-        return with(next -> next.psyncCommand = name.strip());
+        return with(next -> next.psyncCommand = SyncSettings.psyncName(name));
     }
 
     public Backup listener(BackupListener listener) {

@@ -20,6 +20,7 @@ import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
@@ -46,9 +47,11 @@ final class BackupRun {
     private final Clock clock;
     private final Instant began;
     private final Map<String, Instant> warned = new HashMap<>();
+    private final Set<String> reportedDamage = new HashSet<>();
     private volatile Set<Path> written = Set.of();
     private @Nullable Instant troubledSince;
     private Instant reportedGap;
+    private Instant unsettledAt;
     private boolean sound;
 
     BackupRun(BackupSource source, Path folder, Backup.Choices choices, Clock clock) {
@@ -58,6 +61,7 @@ final class BackupRun {
         this.clock = clock;
         this.began = clock.instant();
         this.reportedGap = began;
+        this.unsettledAt = began;
     }
 
     void backUp(boolean once) throws IOException, RetryLaterException, InterruptedException {
@@ -70,14 +74,18 @@ final class BackupRun {
             Thread tidying = new Thread(() -> keepTidying(archive, closed), "lockstep-tidy");
             try {
                 moments.start();
-                while (!(turn(archive, recorders) && once)) {
+                for (long since = clock.millis(); !(turn(archive, recorders) && once); since = clock.millis()) {
                     if (tidying.getState() == Thread.State.NEW) { // only now are the runs known that it must spare
                         tidying.start();
+                    }
+                    if (!moments.isAlive() || tidying.getState() == Thread.State.TERMINATED || recorders.hasOneDied()) {
+                        throw new SyncException(
+                                "A thread of the backup has failed with the error that is printed above. Start the backup again: it continues");
                     }
                     if (once) {
                         giveUpIfHeldUp();
                     }
-                    Thread.sleep(once ? SECOND / 4 : SECOND);
+                    rest(once ? SECOND / 4 : SECOND, since);
                 }
             } finally {
                 Thread.interrupted(); // each step below must be waited for
@@ -94,7 +102,12 @@ final class BackupRun {
         }
     }
 
-    /** Returns whether the folder has a sound moment of this run. */
+    /** Each turn reads what describes the whole folder, so a large one gets fewer turns. */
+    private void rest(long leastMillis, long turnBegan) throws InterruptedException {
+        Thread.sleep(Math.max(leastMillis, Math.min(10 * SECOND, 10 * (clock.millis() - turnBegan))));
+    }
+
+    /** Returns whether the folder has a sound moment that is later than the start, and than the snapshots that were due then. */
     private boolean turn(Archive archive, Recorders recorders) throws InterruptedException {
         BackupFolder backup;
         try {
@@ -106,20 +119,26 @@ final class BackupRun {
         recorders.turn(source.shards(), backup);
         written = recorders.runs();
         Instant latest = backup.latestTime().orElse(Instant.EPOCH);
-        boolean isSound = latest.isAfter(began) && latest.plus(STALE).isAfter(clock.instant());
+        boolean isSound = (sound || latest.isAfter(began)) && latest.plus(STALE).isAfter(clock.instant());
         if (isSound && !sound) {
             choices.listener.event("The backup is sound up to " + latest + ", and follows the source");
-        } else if (sound && !isSound) {
-            warn("The backup has had no sound moment since " + latest);
+        } else if (!isSound && (latest.isAfter(began) || unsettledAt.plus(STALE).isBefore(clock.instant()))) {
+            warn("The backup has had no sound moment since " + (latest.isAfter(began) ? latest : "its start"));
         }
         sound = isSound;
+        for (String damage : backup.damage()) {
+            if (reportedDamage.add(damage)) {
+                warn(damage + ". The moments that need it cannot be restored");
+            }
+        }
         for (BackupFolder.Gap gap : backup.gaps()) {
-            if (gap.to().isAfter(reportedGap)) {
+            if (gap.to().isAfter(reportedGap) && !gap.to().isAfter(latest)) {
                 reportedGap = gap.to();
                 warn("The backup has a gap from " + gap.from() + " to " + gap.to() + ", because " + gap.why());
             }
         }
-        return latest.isAfter(began);
+        unsettledAt = recorders.areSettled() ? unsettledAt : clock.instant();
+        return latest.isAfter(unsettledAt);
     }
 
     private synchronized void giveUpIfHeldUp() {
@@ -178,7 +197,8 @@ final class BackupRun {
     private void keepTidying(Archive archive, ClosedFiles closed) {
         try {
             while (true) {
-                Thread.sleep(tryToTidy(archive, closed) ? 2 * SECOND : 15 * SECOND);
+                long since = clock.millis();
+                rest(tryToTidy(archive, closed) ? 2 * SECOND : 15 * SECOND, since);
             }
         } catch (InterruptedException e) {
             // the backup ends
@@ -198,13 +218,21 @@ final class BackupRun {
         }
     }
 
+    /** Hands files on before it deletes any. If that fails, it still deletes, or the disk would fill up. */
     private void tidy(Archive archive, ClosedFiles closed) throws IOException, InterruptedException {
+        Instant horizon = clock.instant().minus(choices.keep);
+        Set<Path> spared = written;
         BackupFolder backup = BackupFolder.open(archive.folder());
-        List<Path> deleted = Retention.apply(backup, clock.instant().minus(choices.keep), written);
-        deleted.forEach(run -> choices.listener.event("No kept moment needs " + run + ", so it was deleted"));
-        if (choices.packs || !choices.after.isEmpty()) {
-            closed.turn(BackupFolder.open(archive.folder()));
+        try {
+            closed.turn(backup);
+        } catch (IOException e) {
+            Retention.apply(backup, horizon, spared)
+                    .forEach(run -> warn("No kept moment needs " + run
+                            + ", so it was deleted, perhaps before all its files were handed on"));
+            throw e;
         }
+        Retention.apply(backup, horizon, spared)
+                .forEach(run -> choices.listener.event("No kept moment needs " + run + ", so it was deleted"));
     }
 
     void addMoment(String name) throws IOException, RetryLaterException, InterruptedException {

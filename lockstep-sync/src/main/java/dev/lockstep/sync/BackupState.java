@@ -15,7 +15,7 @@ import java.util.Optional;
  * @param oldest the first sound moment; empty if there is none
  * @param latest the last sound moment; empty if there is none
  * @param moments the sound exact moments, oldest first
- * @param gaps the times between the oldest and the latest moment that cannot be restored, oldest first
+ * @param gaps the times since the oldest moment that cannot be restored, oldest first
  * @param bytes the size of all its files
  * @param damage a sentence for each file that is missing, has another size or cannot be parsed
  */
@@ -31,13 +31,18 @@ public record BackupState(
     /** An exact moment: all shards were in its state at once. */
     public record Moment(String name, Instant time) {}
 
-    /** The time between two sound moments in which there is none, and its cause. */
+    /** A time without a sound moment, and its cause. */
     public record Gap(Instant from, Instant to, String why) {}
 
     public BackupState {
         moments = List.copyOf(moments);
         gaps = List.copyOf(gaps);
         damage = List.copyOf(damage);
+    }
+
+    /** As {@link #of}, but empty if the folder is missing, or no backup was ever started in it. */
+    public static Optional<BackupState> find(Path folder) {
+        return BackupFolder.isAbsent(folder) ? Optional.empty() : Optional.of(of(folder));
     }
 
     /**

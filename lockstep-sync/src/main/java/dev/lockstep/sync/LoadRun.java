@@ -104,7 +104,7 @@ final class LoadRun {
                 if (attempt == ATTEMPTS) {
                     throw e;
                 }
-                report.warn("The load begins anew, because " + e.getMessage());
+                report.warn("The load starts again, because " + e.getMessage());
             }
         }
     }

@@ -145,11 +145,15 @@ public final class SyncSettings {
      * @throws IllegalArgumentException if it is blank
      */
     public SyncSettings psyncCommand(String name) {
+        return with(next -> next.psyncCommand = psyncName(name));
+    }
+
+    static String psyncName(String name) {
         if (name.isBlank()) {
             throw new IllegalArgumentException(
                     "The name of the PSYNC command is empty; expected the name that the source gave it");
         }
-        return with(next -> next.psyncCommand = name.strip());
+        return name.strip();
     }
 
     /**

@@ -10,6 +10,8 @@ import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
 import java.util.stream.Stream;
@@ -81,6 +83,26 @@ class BackupFormatIT {
 
         assertThat(check().verdict()).isEqualTo(FileCheck.Verdict.DAMAGED);
         assertThatThrownBy(() -> Restore.latest(folder)).hasMessageContaining("1.incr.aof is missing");
+    }
+
+    @Test
+    void aManifestThatAnEditorHasSavedIsRead() throws Exception {
+        Path manifest = folder.resolve(DATA + "manifest");
+        Files.writeString(manifest, "\uFEFF" + Files.readString(manifest).replace("\n", "\r\n"));
+
+        assertThat(check().verdict()).isEqualTo(FileCheck.Verdict.SOUND);
+    }
+
+    @Test
+    void writesThatHaveStoppedArrivingAreAGap() throws Exception {
+        Instant latest = BackupState.of(folder).latest().orElseThrow();
+        Instant asked = latest.plusSeconds(60);
+        Files.writeString(folder.resolve("moments/1"), asked.toEpochMilli() + " 999999\n", StandardOpenOption.APPEND);
+
+        assertThat(check().verdict()).isEqualTo(FileCheck.Verdict.GAPS);
+        assertThat(BackupState.of(folder).gaps())
+                .extracting(BackupState.Gap::to)
+                .containsExactly(asked);
     }
 
     @Test

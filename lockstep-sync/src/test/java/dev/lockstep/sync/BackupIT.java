@@ -15,6 +15,7 @@ import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Assumptions;
@@ -150,6 +151,77 @@ class BackupIT {
             assertThatThrownBy(() -> Restore.at(folder(), gap.from().plusMillis(1)))
                     .hasMessageContainingAll(
                             "in a gap", gap.from().toString(), gap.to().toString());
+        }
+    }
+
+    @Test
+    void someKeysComeBackBesideTheLivingOnesAndTheirFunctions() throws Exception {
+        try (LocalDeployment source = quick(LocalRedis.standalone()).start()) {
+            Assumptions.assumeTrue(Releases.knows(source, "FUNCTION"), "a server before 7.0 has no functions");
+            LocalServer server = source.primary();
+            String library = "#!lua name=app\nredis.register_function('version', function() return %d end)";
+            Backup backup = RunningBackup.of(source, folder());
+            server.command("FUNCTION", "LOAD", library.formatted(1));
+            server.command("SET", "cart:1", "old");
+            backup.once();
+            server.command("FUNCTION", "LOAD", "REPLACE", library.formatted(2));
+            Instant before = backup.once().latest().orElseThrow();
+            server.command("FUNCTION", "LOAD", "REPLACE", library.formatted(3));
+            server.command("MSET", "cart:1", "new", "draft", "1");
+            server.command("RENAME", "draft", "cart:2");
+            backup.once();
+            UnaryOperator<SyncSettings> carts =
+                    settings -> settings.include("cart:*").mapPrefix("cart:", "old:cart:");
+
+            assertThatThrownBy(Restore.latest(folder()).to(uri(source)).with(carts)::run)
+                    .hasMessageContainingAll("RENAME", "a spare server", "The target is unchanged");
+            LoadResult result =
+                    Restore.at(folder(), before).to(uri(source)).with(carts).run();
+
+            assertThat(server.command("MGET", "cart:1", "old:cart:1")).isEqualTo(List.of("new", "old"));
+            assertThat(server.command("FCALL", "version", "0")).isEqualTo(3L);
+            assertThat(result.warnings()).anyMatch(warning -> warning.contains("function libraries"));
+        }
+    }
+
+    @Test
+    void aRunThatHasLostAFileIsReplaced() throws Exception {
+        try (LocalDeployment source = quick(LocalRedis.standalone()).start()) {
+            Backup backup = RunningBackup.of(source, folder());
+            try (RunningBackup running = new RunningBackup(backup, folder())) {
+                running.awaitMoment();
+                Files.delete(files(".base.rdb").get(0));
+                running.awaitMoment();
+                assertThat(running.warnings).anyMatch(warning -> warning.contains("base.rdb is missing"));
+            }
+            assertThat(files(".base.rdb")).hasSize(1);
+
+            backup.every(Duration.ofSeconds(1)).once();
+            assertThat(files(".base.rdb"))
+                    .as("once takes a snapshot that is due")
+                    .hasSize(2);
+        }
+    }
+
+    @Test
+    void aBackupAndACopyLeaveAReplicaThatWasDetached() throws Exception {
+        try (LocalDeployment source = quick(LocalRedis.standalone().replicas(1)).start();
+                LocalDeployment target = LocalRedis.standalone().start();
+                RunningBackup running = new RunningBackup(RunningBackup.of(source, folder()), folder())) {
+            LocalServer primary = source.primary();
+            primary.command("SET", "key", "before");
+            try (Sync sync = Copies.inStep(Copies.slow(source, target, temp.resolve("spool")), RunningBackup.BOUND)) {
+                running.awaitMoment();
+                LocalServer replica = source.replicas().get(0);
+                replica.command("CONFIG", "SET", "repl-ping-replica-period", "1");
+                replica.command("REPLICAOF", "NO", "ONE");
+                primary.command("SET", "key", "after");
+
+                running.awaitMoment();
+                Awaitility.await(sync.progress().toString())
+                        .atMost(RunningBackup.BOUND)
+                        .until(() -> "after".equals(target.primary().command("GET", "key")));
+            }
         }
     }
 

@@ -131,7 +131,7 @@ class LoadIT {
                     })
                     .run();
 
-            assertThat(result.warnings()).anyMatch(warning -> warning.startsWith("The load begins anew"));
+            assertThat(result.warnings()).anyMatch(warning -> warning.startsWith("The load starts again"));
             assertThat(target.primary().command("STRLEN", "counted")).isEqualTo(50L * commands.length);
         }
     }

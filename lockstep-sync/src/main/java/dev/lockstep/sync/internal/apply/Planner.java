@@ -112,7 +112,9 @@ public final class Planner {
             for (int i = 0; i < unit.count(); i++) {
                 database = unit.database(i);
                 if (putsLargeValueInPlace(unit.command(i)) || computesFromOwnKeys(unit.command(i))) {
-                    visit(new Effect.Unknown(unit.command(i), "another copy has built a value at the source"));
+                    visit(new Effect.Unknown(
+                            unit.command(i),
+                            unit.command(i).name() + " takes its value from a key that is not copied"));
                     continue;
                 }
                 SelectionDecision.Left left = SelectionDecision.of(unit.command(i), database, selection);

@@ -54,6 +54,11 @@ public final class SnapshotCopy {
          */
         default void library(byte @Nullable [] code) throws RetryLaterException, InterruptedException {}
 
+        /** Whether the function library at the cursor is to be sent. */
+        default boolean takesLibrary() {
+            return true;
+        }
+
         /** Everything before this place has been answered. */
         void marked(long place) throws RetryLaterException, InterruptedException;
     }
@@ -148,7 +153,7 @@ public final class SnapshotCopy {
                 if (taken && splitter.position() > mark) {
                     if (isKey) {
                         carry();
-                    } else {
+                    } else if (watch.takesLibrary()) {
                         carryFunctions();
                     }
                 }

@@ -1,15 +1,14 @@
 package dev.lockstep.sync.internal.archive;
 
 import dev.lockstep.sync.internal.outlet.DeploymentIdentity;
+import dev.lockstep.sync.internal.spool.FolderLock;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.io.IOException;
-import java.nio.channels.FileChannel;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.NavigableMap;
 import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /** The folder of a backup, held by the one process that writes it. Thread-safe. */
@@ -17,15 +16,13 @@ public final class Archive implements AutoCloseable {
 
     private static final String LOCK = ".lock";
     private static final String SPOOL = ".spool";
-    /** The folders that this process holds. Closing a second channel to the file would release its lock. */
-    private static final Set<Path> HELD = ConcurrentHashMap.newKeySet();
 
     private final Path folder;
-    private final FileChannel lock;
+    private final FolderLock lock;
     private final Map<Integer, Integer> lastRun = new HashMap<>();
     private final AtomicInteger spools = new AtomicInteger();
 
-    private Archive(Path folder, FileChannel lock) {
+    private Archive(Path folder, FolderLock lock) {
         this.folder = folder;
         this.lock = lock;
     }
@@ -41,16 +38,23 @@ public final class Archive implements AutoCloseable {
             throws IOException {
         if (BackupFolder.isOne(path)) {
             requireSame(path, deployment, identity, histories);
-        } else if (PrivateFiles.list(path).stream()
+        } else if (PrivateFiles.listChosen(path).stream()
                 .anyMatch(
                         file -> !file.getFileName().toString().matches("\\.lock|lost\\+found|lockstep-backup\\.tmp"))) {
             throw new OperatorNeededException(path + " has files, and is no backup; expected a new or an empty folder");
         }
         Path folder = PrivateFiles.folder(path).toRealPath();
-        Archive archive = new Archive(folder, lock(folder));
+        Archive archive = new Archive(
+                folder,
+                PrivateFiles.lock(
+                        folder.resolve(LOCK),
+                        pid -> "Another backup writes to " + folder + ", in process " + pid
+                                + ". Stop it, or choose another folder"));
         try {
-            PrivateFiles.restrict(folder);
-            new FolderHead(deployment, identity.toString()).write(folder);
+            FolderHead head = new FolderHead(deployment, identity.toString());
+            if (!BackupFolder.isOne(folder) || !head.equals(FolderHead.read(folder))) { // the disk may be full
+                head.write(folder);
+            }
             archive.removeUnfinished();
             return archive;
         } catch (IOException e) {
@@ -69,28 +73,6 @@ public final class Archive implements AutoCloseable {
             throw new OperatorNeededException(folder + " is a backup of " + head.deployment() + ", and " + deployment
                     + " has none of its servers. Choose another folder");
         }
-    }
-
-    private static FileChannel lock(Path folder) throws IOException {
-        FileChannel channel = null;
-        if (HELD.add(folder)) {
-            try {
-                channel = PrivateFiles.create(folder.resolve(LOCK));
-                if (channel.tryLock() == null) {
-                    channel.close();
-                    channel = null;
-                }
-            } finally {
-                if (channel == null) {
-                    HELD.remove(folder);
-                }
-            }
-        }
-        if (channel == null) {
-            throw new OperatorNeededException(
-                    "Another backup writes to " + folder + ". Stop it, or choose another folder");
-        }
-        return channel;
     }
 
     private void removeUnfinished() throws IOException {
@@ -126,8 +108,6 @@ public final class Archive implements AutoCloseable {
     public void close() throws IOException {
         try (lock) {
             PrivateFiles.delete(folder.resolve(SPOOL));
-        } finally {
-            HELD.remove(folder);
         }
     }
 }

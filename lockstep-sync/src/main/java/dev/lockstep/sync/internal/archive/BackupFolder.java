@@ -9,13 +9,16 @@ import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.SimpleFileVisitor;
 import java.nio.file.attribute.BasicFileAttributes;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -26,7 +29,10 @@ import org.jspecify.annotations.Nullable;
  */
 public final class BackupFolder {
 
-    /** The time between two sound moments in which there is none. */
+    /** The writes of a moment usually arrive within a second. */
+    private static final Duration LONGEST_DELAY = Duration.ofSeconds(30);
+
+    /** A time without a sound moment. It begins at one. */
     public record Gap(Instant from, Instant to, String why) {}
 
     private final Path folder;
@@ -35,6 +41,7 @@ public final class BackupFolder {
     private final List<MomentFile> byClock = new ArrayList<>();
     private final List<MomentFile> named = new ArrayList<>();
     private final List<String> damage = new ArrayList<>();
+    private final Set<Path> damagedRuns = new HashSet<>();
     private final Timeline timeline;
 
     private BackupFolder(Path folder) throws IOException {
@@ -55,6 +62,9 @@ public final class BackupFolder {
                 readRun(shard.getKey(), run);
             }
         }
+        if (byClock.isEmpty() && !named.isEmpty()) {
+            damage.add("The moments in " + folder.resolve(MomentFile.CLOCK) + " are missing");
+        }
         this.timeline = new Timeline(runs, Run::holds, byClock, named);
         damage.addAll(timeline.damage());
     }
@@ -62,6 +72,11 @@ public final class BackupFolder {
     /** Whether this is the folder of a backup, of whatever format. */
     public static boolean isOne(Path folder) {
         return Files.isRegularFile(folder.resolve(FolderHead.FILE));
+    }
+
+    /** Whether it is known that this is no backup. A folder that may not be read is neither this nor {@link #isOne}. */
+    public static boolean isAbsent(Path folder) {
+        return Files.notExists(folder.resolve(FolderHead.FILE)) || Files.isRegularFile(folder);
     }
 
     public static BackupFolder open(Path folder) {
@@ -105,6 +120,7 @@ public final class BackupFolder {
         }
         if (found != null && Files.exists(path)) { // else a running backup has just deleted it
             damage.add(found);
+            damagedRuns.add(path);
         }
     }
 
@@ -116,7 +132,7 @@ public final class BackupFolder {
                 Timeline listed = new Timeline(runs, Run::lists, byClock, named);
                 Instant time = listed.latest().orElse(last).last().time();
                 if (time.isAfter(last.last().time())) {
-                    throw refusal("cannot restore its latest moment, " + text(time), time);
+                    throw refusal("cannot restore its latest moment, " + time, time);
                 }
             }
             return cut(last, last.last());
@@ -145,7 +161,7 @@ public final class BackupFolder {
                     .map(gap -> ", which is in a gap: " + gap.why)
                     .findFirst()
                     .orElse("");
-            throw refusal("has no moment at " + text(time) + why, time);
+            throw refusal("has no moment at " + time + why, time);
         } catch (IOException e) {
             throw unreadable(folder, e);
         }
@@ -198,7 +214,7 @@ public final class BackupFolder {
         for (MomentFile file : named) {
             if (file.name().equals(name)) {
                 Instant time = file.first().time();
-                throw refusal("lacks the writes of a shard up to the moment '" + name + "', " + text(time), time);
+                throw refusal("lacks the writes of a shard up to the moment '" + name + "', " + time, time);
             }
         }
         List<String> names = List.copyOf(exactMoments().keySet());
@@ -233,12 +249,8 @@ public final class BackupFolder {
         Instant before = usable.floor(time);
         Instant after = usable.ceiling(time);
         return new OperatorNeededException(text + "Choose another time: the nearest before it is "
-                + (before == null ? "none" : text(before)) + ", the nearest after it is "
-                + (after == null ? "none" : text(after)));
-    }
-
-    private static String text(Instant time) {
-        return time.toString();
+                + (before == null ? "none" : before) + ", the nearest after it is "
+                + (after == null ? "none" : after));
     }
 
     /** The deployment's name, without secrets. */
@@ -261,7 +273,7 @@ public final class BackupFolder {
         return times;
     }
 
-    /** The gaps between the moments by the clock, oldest first. */
+    /** The gaps between the moments by the clock, oldest first. The last one ends at no sound moment if writes have stopped arriving. */
     public List<Gap> gaps() {
         List<Gap> gaps = new ArrayList<>();
         List<Timeline.Stretch> all = timeline.stretches();
@@ -272,6 +284,12 @@ public final class BackupFolder {
                         new Gap(all.get(i - 1).last().time(), all.get(i).first().time(), why));
             }
         }
+        Instant asked = byClock.isEmpty()
+                ? Instant.MIN
+                : byClock.get(byClock.size() - 1).last().time();
+        latestTime()
+                .filter(latest -> asked.isAfter(latest.plus(LONGEST_DELAY)))
+                .ifPresent(latest -> gaps.add(new Gap(latest, asked, Timeline.NO_DATA)));
         return gaps;
     }
 
@@ -283,6 +301,11 @@ public final class BackupFolder {
     /** What is missing, has another size or cannot be parsed, each as a sentence that names the file. No checksum is compared. */
     public List<String> damage() {
         return List.copyOf(damage);
+    }
+
+    /** Whether a run has lost a file or is gone, so that writing to it adds no sound moment. */
+    public boolean isBroken(Path run) {
+        return damagedRuns.contains(run) || Files.notExists(run);
     }
 
     /** The size of all files, now. */

@@ -41,25 +41,26 @@ public final class ClosedFiles {
 
     /** Handles the files that were closed since the last call. */
     public void turn(BackupFolder backup) throws IOException, InterruptedException {
+        if (!packs && command.isEmpty()) {
+            return;
+        }
         Set<String> present = new HashSet<>();
         List<Path> describing = new ArrayList<>(List.of(folder.resolve(FolderHead.FILE)));
         for (Run run : backup.runs()) {
-            for (RunFile file : run.damage() == null ? run.files() : List.<RunFile>of()) {
-                if (file.isClosed()) {
-                    if (packs && Files.exists(file.plain())) {
-                        pack(file.plain());
-                    }
-                    describe |= hand(file.onDisk(), present, true);
+            for (RunFile file : run.wholeFiles()) {
+                if (packs && Files.exists(file.plain())) {
+                    pack(file.plain());
                 }
+                describe |= hand(file.onDisk(), present, true);
             }
             describing.addAll(
                     List.of(RunFile.manifest(run.folder()), run.folder().resolve(RunRecord.FILE)));
         }
         for (MomentFile file : backup.momentFiles()) {
-            if (file.path().startsWith(folder.resolve(MomentFile.EXACT))) {
-                hand(file.path(), present, true);
-            } else {
+            if (file.path().equals(backup.lastMomentFile())) {
                 describing.add(file.path());
+            } else {
+                hand(file.path(), present, true);
             }
         }
         for (Path file : describing) {

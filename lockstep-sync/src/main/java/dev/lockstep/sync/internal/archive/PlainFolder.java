@@ -26,7 +26,7 @@ public final class PlainFolder {
             throws InterruptedException {
         Path draft = into.resolve(".unfinished");
         try {
-            if (!PrivateFiles.list(into).isEmpty()) {
+            if (!PrivateFiles.listChosen(into).isEmpty()) {
                 throw new OperatorNeededException(into + " has files; expected a new or an empty folder");
             }
             PrivateFiles.folder(draft);
@@ -53,10 +53,9 @@ public final class PlainFolder {
         PrivateFiles.folder(folder.resolve(RunFile.FOLDER));
         StringBuilder manifest = new StringBuilder();
         for (int number = 0; number < shard.files().size(); number++) {
-            Path to = RunFile.open(folder, number, 0).plain();
-            copy(shard.files().get(number), to, progress);
-            manifest.append(
-                    "file " + to.getFileName() + (number == 0 ? " seq 1 type b\n" : " seq " + number + " type i\n"));
+            RunFile to = RunFile.open(folder, number, 0);
+            copy(shard.files().get(number), to.plain(), progress);
+            manifest.append(to.entry()).append('\n');
         }
         PrivateFiles.replace(RunFile.manifest(folder), manifest.toString());
     }

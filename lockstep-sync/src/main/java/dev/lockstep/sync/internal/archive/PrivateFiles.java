@@ -1,6 +1,8 @@
 package dev.lockstep.sync.internal.archive;
 
+import dev.lockstep.sync.internal.spool.FolderLock;
 import dev.lockstep.sync.internal.spool.Spool;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;
@@ -19,6 +21,7 @@ import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import java.util.zip.GZIPInputStream;
 
@@ -35,12 +38,9 @@ final class PrivateFiles {
         return folder;
     }
 
-    /** Takes the rights of others from a file or folder that somebody else has made. */
-    static void restrict(Path path) throws IOException {
-        if (isPosix(path)) {
-            Files.setPosixFilePermissions(
-                    path, PosixFilePermissions.fromString(Files.isDirectory(path) ? "rwx------" : "rw-------"));
-        }
+    /** @param refusal as for {@link FolderLock#take} */
+    static FolderLock lock(Path file, UnaryOperator<String> refusal) throws IOException {
+        return FolderLock.take(file, refusal, only(file, "rw-------"));
     }
 
     /** Opens an empty file, in place of any that has this name. */
@@ -91,6 +91,14 @@ final class PrivateFiles {
         } catch (NoSuchFileException e) {
             return List.of();
         }
+    }
+
+    /** The entries of a folder that the user has named. */
+    static List<Path> listChosen(Path folder) throws IOException {
+        if (Files.isRegularFile(folder)) {
+            throw new OperatorNeededException(folder + " is a file; expected a new or an empty folder");
+        }
+        return list(folder);
     }
 
     /** The name of a file or folder while it is being made or deleted. No reader looks at it. */

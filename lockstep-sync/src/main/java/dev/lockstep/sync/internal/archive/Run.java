@@ -87,9 +87,15 @@ public final class Run {
         return folder;
     }
 
-    /** The snapshot, and then the increments. Only the last one may be open. */
-    List<RunFile> files() {
-        return files;
+    /** The closed files that are there with their sizes, also those after a damaged one. */
+    List<RunFile> wholeFiles() throws IOException {
+        List<RunFile> whole = new ArrayList<>();
+        for (RunFile file : files) {
+            if (file.isClosed() && damage(file) == null) {
+                whole.add(file);
+            }
+        }
+        return whole;
     }
 
     public int shard() {

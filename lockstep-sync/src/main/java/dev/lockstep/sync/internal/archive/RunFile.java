@@ -1,12 +1,12 @@
 package dev.lockstep.sync.internal.archive;
 
 import dev.lockstep.sync.internal.file.DataFile;
+import dev.lockstep.sync.internal.file.Manifest;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.io.IOException;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 
@@ -50,19 +50,12 @@ record RunFile(Path plain, int number, long start, long end, long size, String s
     /** @throws IllegalArgumentException if the manifest is not one that {@link #write} wrote */
     static List<RunFile> read(Path run) throws IOException {
         List<RunFile> files = new ArrayList<>();
-        for (String line : Files.readAllLines(manifest(run), StandardCharsets.ISO_8859_1)) {
-            if (line.isBlank() || line.startsWith("#")) {
-                continue;
-            }
-            Map<String, String> pairs = new HashMap<>();
-            String[] words = line.strip().split(" ", -1);
-            for (int i = 0; i + 1 < words.length; i += 2) {
-                pairs.put(words[i], words[i + 1]);
-            }
+        for (Manifest.Entry entry : entries(manifest(run))) {
+            Map<String, String> pairs = entry.pairs();
             RunFile file = open(run, files.size(), Long.parseLong(pairs.getOrDefault("startoffset", "-1")));
             String sum = pairs.get("sha256");
             boolean follows = files.isEmpty() ? sum != null : files.get(files.size() - 1).end == file.start;
-            if (!file.plain.getFileName().toString().equals(pairs.get("file")) || file.start < 0 || !follows) {
+            if (!file.plain.getFileName().toString().equals(entry.file()) || file.start < 0 || !follows) {
                 throw new IllegalArgumentException("its manifest does not list " + file.plain.getFileName()
                         + " as a backup does; has a server been started in this folder?");
             }
@@ -74,19 +67,27 @@ record RunFile(Path plain, int number, long start, long end, long size, String s
                                     Long.parseLong(pairs.getOrDefault("size", "")),
                                     sum));
         }
-        if (files.isEmpty()) {
-            throw new IllegalArgumentException("its manifest lists no file");
-        }
         return files;
+    }
+
+    private static List<Manifest.Entry> entries(Path manifest) throws IOException {
+        try {
+            return Manifest.parse(manifest, Files.readAllBytes(manifest)).entries();
+        } catch (OperatorNeededException e) {
+            throw new IllegalArgumentException(e.getMessage(), e);
+        }
+    }
+
+    /** The part of its line that a server needs. */
+    String entry() {
+        return "file " + plain.getFileName() + (number == 0 ? " seq 1 type b" : " seq " + number + " type i");
     }
 
     /** Writes the manifest. Servers ignore the pairs that they do not know. */
     static void write(Path run, List<RunFile> files) throws IOException {
         StringBuilder text = new StringBuilder();
         for (RunFile file : files) {
-            text.append("file ").append(file.plain.getFileName());
-            text.append(file.number == 0 ? " seq 1 type b" : " seq " + file.number + " type i");
-            text.append(" startoffset ").append(file.start);
+            text.append(file.entry()).append(" startoffset ").append(file.start);
             if (file.isClosed()) {
                 text.append(" endoffset ").append(file.end).append(" size ").append(file.size);
                 text.append(" sha256 ").append(file.sha256);

@@ -19,7 +19,7 @@ final class Timeline {
     /** Moments that are further apart than this have a gap between them. */
     static final Duration LONGEST_STEP = Duration.ofSeconds(5);
 
-    private static final String NO_DATA = "the backup lacks the writes of a shard";
+    static final String NO_DATA = "the backup lacks the writes of a shard";
 
     /**
      * Sound moments of one file that follow each other, and need the same runs.
@@ -130,8 +130,11 @@ final class Timeline {
 
     /** The stretch that ends with the latest sound moment. The order counts, since the clock may have been set back. */
     Optional<Stretch> latest() {
-        Stream<Stretch> last = stretches.stream().skip(Math.max(0, stretches.size() - 1));
-        return Stream.concat(exact.stream(), last).max(Comparator.comparing(one -> one.last.time()));
+        Optional<Stretch> last =
+                stretches.stream().skip(Math.max(0, stretches.size() - 1)).findFirst();
+        Instant bound = last.map(one -> one.last.time().plus(LONGEST_STEP)).orElse(Instant.MAX);
+        return Stream.concat(exact.stream().filter(one -> one.last.time().isBefore(bound)), last.stream())
+                .max(Comparator.comparing(one -> one.last.time()));
     }
 
     List<String> damage() {

@@ -43,6 +43,7 @@ public final class Recorder {
     private static final long LOOK_MILLIS = 50;
     private static final Duration PAUSE = Duration.ofSeconds(2);
     private static final Duration LONGEST_PAUSE = Duration.ofMinutes(10);
+    private static final Duration LONGEST_PAUSE_IN_A_MOVE = Duration.ofMinutes(1);
     /** The disk is the only limit. */
     private static final SpoolLimits LIMITS = new SpoolLimits(1L << 50, 16 << 20);
 
@@ -95,6 +96,16 @@ public final class Recorder {
         return due;
     }
 
+    /** Whether it has written to its run, and found that no new one is due. */
+    boolean isSettled() {
+        return end >= 0 && !due;
+    }
+
+    /** Whether an error has ended its thread. */
+    boolean hasDied() {
+        return !stopped && !thread.isAlive();
+    }
+
     /** Whether a later recorder has a run, and this one has all up to that run's snapshot, or has stalled. */
     public boolean isReplacedBy(Recorder later) {
         return later.run != null
@@ -106,6 +117,11 @@ public final class Recorder {
             while (!stopped) {
                 try {
                     connectOnce();
+                } catch (OutOfMemoryError e) {
+                    // The same command would come again. A snapshot passes it, and needs no room for its values.
+                    run = null;
+                    warn("takes a new snapshot, because a command does not fit into the heap. Raise -Xmx");
+                    Thread.sleep(pauseAfterSnapshot.toMillis());
                 } catch (IOException | RetryLaterException | RuntimeException e) {
                     if (!stopped) {
                         warn(
@@ -224,17 +240,20 @@ public final class Recorder {
                 more = !readAWhile(stream, writer, generation) || !replaced;
                 Instant now = context.clock.instant();
                 writer.commit(now);
-                end = writer.end().offset();
                 due = writer.isDue(context.every, now);
+                end = writer.end().offset();
                 pauseAfterSnapshot = now.isAfter(began.plusSeconds(60)) ? PAUSE : pauseAfterSnapshot;
                 generation.release(end);
                 check(source);
             }
             writer.finish();
-            generation.discard("its run has ended");
+            if (!stopped) { // else the source still writes to it
+                generation.discard("its run has ended");
+            }
         } catch (SlotsMovedException | StreamStopsException e) {
             writer.finish();
             run = null;
+            pauseAfterSnapshot = Collections.min(List.of(pauseAfterSnapshot, LONGEST_PAUSE_IN_A_MOVE));
             throw e;
         } finally {
             setInterruptible(true);

@@ -7,6 +7,8 @@ import dev.lockstep.sync.internal.source.SourceListener;
 import dev.lockstep.sync.internal.spool.Spool;
 import dev.lockstep.topology.Shard;
 import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -25,9 +27,14 @@ public final class Recorders {
         PsyncSource open(String shard, Spool spool, SourceListener listener);
     }
 
+    /** Each snapshot costs the source a fork, and something may keep deleting the backup's files. */
+    private static final Duration BETWEEN_REPAIRS = Duration.ofMinutes(10);
+
     private static final class Lane {
         final int number;
         Recorder current;
+        boolean renewed;
+        Instant nextRepair = Instant.MIN;
 
         @Nullable
         Recorder next;
@@ -70,7 +77,7 @@ public final class Recorders {
                         .orElseThrow();
                 lanes.put(shard.name(), new Lane(number, start(shard, number, null)));
             } else {
-                renew(shard, lane);
+                renew(shard, lane, backup);
             }
         }
     }
@@ -88,14 +95,20 @@ public final class Recorders {
     }
 
     /** One shard at a time renews its snapshot, since the nodes of a source may share their machines. */
-    private void renew(Shard shard, Lane lane) throws InterruptedException {
+    private void renew(Shard shard, Lane lane, BackupFolder backup) throws InterruptedException {
         Recorder next = lane.next;
-        if (next != null && lane.current.isReplacedBy(next)) {
+        Path run = lane.current.run();
+        boolean isBroken = run != null && backup.isBroken(run);
+        Instant now = context.clock().instant();
+        boolean isDue = lane.current.isDue() || (isBroken && now.isAfter(lane.nextRepair));
+        if (next != null && (lane.current.isReplacedBy(next) || (isBroken && next.run() != null))) {
             end(List.of(lane.current));
             lane.current = next;
             lane.next = null;
-        } else if (lane.current.isDue() && lanes.values().stream().allMatch(other -> other.next == null)) {
+            lane.renewed = true;
+        } else if (isDue && lanes.values().stream().allMatch(other -> other.next == null)) {
             lane.next = start(shard, lane.number, null);
+            lane.nextRepair = isBroken ? now.plus(BETWEEN_REPAIRS) : lane.nextRepair;
         }
     }
 
@@ -106,6 +119,17 @@ public final class Recorders {
     private Recorder start(Shard shard, int number, @Nullable Path run) {
         return new Recorder(context, number, run, (spool, listener) -> sources.open(shard.name(), spool, listener))
                 .start();
+    }
+
+    /** Whether each shard has a snapshot that is not due for a new one, or has just got one. */
+    public boolean areSettled() {
+        return lanes.values().stream()
+                .allMatch(lane -> lane.renewed || (lane.next == null && lane.current.isSettled()));
+    }
+
+    /** Whether an error has ended the thread of one of them. */
+    public boolean hasOneDied() {
+        return lanes.values().stream().flatMap(Lane::recorders).anyMatch(Recorder::hasDied);
     }
 
     /** The runs that are being written. */

@@ -62,9 +62,9 @@ public final class CommandStream {
         this.maxBulk = Math.min(maxBulk, MAX_UNIT);
     }
 
-    /** The commands of an append-only file, which may have annotations between them. Its offsets are positions in the file. */
+    /** The commands of an append-only file, which may have annotations between them. Its offsets are positions in the file. Its server may have had any proto-max-bulk-len. */
     public static CommandStream ofFile(StreamBytes file, long start) {
-        CommandStream stream = new CommandStream(file, start, 0, MAX_BULK);
+        CommandStream stream = new CommandStream(file, start, 0, MAX_UNIT);
         stream.annotated = true;
         return stream;
     }

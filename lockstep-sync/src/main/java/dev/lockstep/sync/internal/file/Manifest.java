@@ -36,7 +36,8 @@ public record Manifest(List<Entry> entries) {
         }
     }
 
-    static Manifest parse(Path path, byte[] bytes) {
+    /** @throws OperatorNeededException if it is no manifest */
+    public static Manifest parse(Path path, byte[] bytes) {
         List<Entry> entries = new ArrayList<>();
         int number = 0;
         for (String line : text(bytes).lines().map(String::strip).toList()) {

@@ -28,9 +28,22 @@ final class FilePass {
      * Where a server's files go.
      *
      * @param selection the keys that are taken from this server
+     * @param keepsLibraries whether the target's function libraries must stay as they are
      * @param sends false to check only
      */
-    record Target(TargetNodes primaries, CopyContext context, Selection selection, boolean sends) {}
+    record Target(
+            TargetNodes primaries, CopyContext context, Selection selection, boolean keepsLibraries, boolean sends) {
+
+        /** Whether a change of function libraries in the files is loaded. Warns if not. */
+        boolean takesLibrary() {
+            if (keepsLibraries) {
+                context.leftOut()
+                        .accept(
+                                "The function libraries of the files are left out, because the target has libraries, and the options select or map keys");
+            }
+            return !keepsLibraries;
+        }
+    }
 
     private final Target target;
     private final Expiries expiries;
@@ -66,7 +79,8 @@ final class FilePass {
             CommandStream stream = file.commands();
             for (Unit unit = stream.next(0); unit != null; unit = stream.next(0)) {
                 for (int i = 0; i < unit.count(); i++) {
-                    if (!foreign.take(unit, i)) {
+                    boolean isLeftOut = unit.command(i).is(0, "FUNCTION") && !target.takesLibrary();
+                    if (!isLeftOut && !foreign.take(unit, i)) {
                         commands.apply(unit, i);
                     }
                 }
@@ -78,7 +92,13 @@ final class FilePass {
         } catch (TargetRefusedException e) {
             throw stop(file, e.place() < 0 ? at : e.place(), e.getMessage());
         } catch (StreamStopsException e) {
-            throw stop(file, at, e.reason());
+            throw stop(
+                    file,
+                    at,
+                    e.reason()
+                            + (target.context().selection().isAll()
+                                    ? ""
+                                    : ". If the selection is the cause, load all keys into a spare server, and sync the selected ones from there"));
         } catch (OperatorNeededException | KeyDiffersException e) {
             throw stop(file, at, e.getMessage());
         } catch (DivergenceException | SlotsMovedException e) {

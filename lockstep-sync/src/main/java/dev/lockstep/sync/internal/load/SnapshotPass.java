@@ -92,6 +92,11 @@ final class SnapshotPass implements SnapshotCopy.Watch {
     }
 
     @Override
+    public boolean takesLibrary() {
+        return target.takesLibrary();
+    }
+
+    @Override
     public void marked(long place) throws RetryLaterException, InterruptedException {
         pulse.advance(place - at);
         at = place;

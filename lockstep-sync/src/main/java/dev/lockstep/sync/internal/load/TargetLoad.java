@@ -7,6 +7,8 @@ import dev.lockstep.sync.internal.file.SoundData;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
+import dev.lockstep.sync.internal.server.Replies;
+import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
@@ -28,6 +30,7 @@ public final class TargetLoad {
     private final List<SoundData> servers;
     private final boolean hasCommands;
     private final Map<SoundData, Selection> selections = new HashMap<>();
+    private boolean keepsLibraries;
 
     public TargetLoad(CopyContext context, List<SoundData> servers) {
         this.context = context;
@@ -41,6 +44,8 @@ public final class TargetLoad {
      * @throws OperatorNeededException if the target cannot take something, or two servers hold the same key
      */
     public void check(TargetNodes primaries, Pulse pulse) throws RetryLaterException, InterruptedException {
+        // Applications may be using such a target, and must not get the code of an earlier time.
+        keepsLibraries = !context.selection().isAll() && hasLibraries(primaries);
         KeyOwners owners = new KeyOwners(context);
         boolean mayMeet = servers.size() > 1 && !haveOwnSlots();
         if (mayMeet) {
@@ -57,6 +62,13 @@ public final class TargetLoad {
             selections.put(server, selection);
         }
         pass(primaries, false, new Expiries(hasCommands, OptionalLong.empty(), context.wallClock()), pulse);
+    }
+
+    private static boolean hasLibraries(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+        Reply libraries = primaries.records().replies().askOrError(CommandWords.of("FUNCTION", "LIST"));
+        return libraries instanceof Reply.Failure failure
+                ? failure.is("NOPERM")
+                : !Replies.elements(libraries).isEmpty();
     }
 
     /** Whether the servers are the shards of one backup. */
@@ -96,7 +108,8 @@ public final class TargetLoad {
             throws RetryLaterException, InterruptedException {
         for (SoundData server : servers) {
             Selection selection = Objects.requireNonNull(selections.get(server));
-            new FilePass(new FilePass.Target(primaries, context, selection, sends), expiries, pulse).run(server);
+            new FilePass(new FilePass.Target(primaries, context, selection, keepsLibraries, sends), expiries, pulse)
+                    .run(server);
         }
     }
 

@@ -32,6 +32,11 @@ public final class PsyncSource implements AutoCloseable {
         default boolean answers(NodeAddress node) {
             return true;
         }
+
+        /** Whether the shard has a primary, and the node is neither that nor its replica. */
+        default boolean hasLeft(NodeAddress node) {
+            return false;
+        }
     }
 
     private final ServerLinkOpener opener;
@@ -57,6 +62,11 @@ public final class PsyncSource implements AutoCloseable {
         @Override
         public boolean answersOthers(NodeAddress node) {
             return nodes.answers(node);
+        }
+
+        @Override
+        public boolean hasLeft(NodeAddress node) {
+            return nodes.hasLeft(node);
         }
 
         @Override

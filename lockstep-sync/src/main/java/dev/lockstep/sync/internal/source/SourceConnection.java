@@ -40,6 +40,9 @@ final class SourceConnection implements ServerLink.Listener, PsyncDecoder.Intake
      * RESET. It ignores a port that cannot exist. So sync announces such a port in a Sentinel group, whose clients ask the
      * sentinels. Elsewhere it announces none, because some clients fail to parse such a port in INFO. */
 
+    /** In a failover, the promoted replica seems to have left its shard until the others learn of it. */
+    private static final int MOST_BEATS_OUTSIDE = 15;
+
     private static final String NO_PORT = "65536";
     private static final int FIRST_ACKNOWLEDGEMENTS = 20;
     private static final int FIRST_ACKNOWLEDGEMENT_MILLIS = 50;
@@ -52,6 +55,9 @@ final class SourceConnection implements ServerLink.Listener, PsyncDecoder.Intake
 
         /** Whether a node answers other connections; must not block. */
         boolean answersOthers(NodeAddress node);
+
+        /** As {@link PsyncSource.Nodes#hasLeft}. */
+        boolean hasLeft(NodeAddress node);
 
         /** The connection works, so the next attempt need not wait. */
         void works();
@@ -81,6 +87,7 @@ final class SourceConnection implements ServerLink.Listener, PsyncDecoder.Intake
     private @Nullable Generation generation;
     private boolean copying;
     private boolean streaming;
+    private int beatsOutside;
     private boolean saveFailed;
     private @Nullable ReplicationInfo server;
 
@@ -304,6 +311,12 @@ final class SourceConnection implements ServerLink.Listener, PsyncDecoder.Intake
         String silence = heartbeat.beat();
         if (silence != null) {
             lost(node + " has sent nothing for " + silence);
+            return;
+        }
+        // A detached replica goes on sending pings, but none of the shard's writes.
+        beatsOutside = owner.hasLeft(node) ? beatsOutside + 1 : 0;
+        if (beatsOutside >= MOST_BEATS_OUTSIDE) {
+            lost(node + " no longer follows the primary of its shard");
             return;
         }
         if (streaming) {

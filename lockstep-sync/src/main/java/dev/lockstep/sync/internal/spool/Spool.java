@@ -2,17 +2,11 @@ package dev.lockstep.sync.internal.spool;
 
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
-import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.StandardOpenOption;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
-import java.util.Set;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Executor;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -39,13 +33,11 @@ public final class Spool implements AutoCloseable {
     private static final Logger LOG = LoggerFactory.getLogger(Spool.class);
     private static final String FOLDER = "generation-";
     private static final String LOCK = "lock";
-    /** The folders that this process has open. The file lock cannot guard those: closing any channel to the file releases it. */
-    private static final Set<Path> HELD = ConcurrentHashMap.newKeySet();
 
     private final Path folder;
     private final Shared shared;
     private final ExecutorService housekeeping;
-    private final FileChannel lock;
+    private final FolderLock lock;
     private final List<String> findings = new ArrayList<>();
 
     // Guarded by this.
@@ -57,7 +49,7 @@ public final class Spool implements AutoCloseable {
     /** What the generations of a spool share. */
     record Shared(SpoolSpace space, int segmentBytes, Executor housekeeping) {}
 
-    private Spool(Path folder, SpoolLimits limits, FileChannel lock) {
+    private Spool(Path folder, SpoolLimits limits, FolderLock lock) {
         this.folder = folder;
         this.lock = lock;
         this.housekeeping = Executors.newSingleThreadExecutor(task -> {
@@ -77,7 +69,13 @@ public final class Spool implements AutoCloseable {
         try {
             Files.createDirectories(folder);
             Path real = folder.toRealPath();
-            Spool spool = new Spool(real, limits, lock(real));
+            Spool spool = new Spool(
+                    real,
+                    limits,
+                    FolderLock.take(
+                            real.resolve(LOCK),
+                            pid -> "The spool " + real + " is in use by process " + pid
+                                    + ". End that one first, or name another folder."));
             try {
                 spool.recover();
                 return spool;
@@ -99,34 +97,6 @@ public final class Spool implements AutoCloseable {
         } catch (RejectedExecutionException closed) {
             LOG.debug("The spool {} is closed", folder);
         }
-    }
-
-    private static FileChannel lock(Path folder) throws IOException {
-        if (!HELD.add(folder)) {
-            throw inUse(folder, Long.toString(ProcessHandle.current().pid()));
-        }
-        try {
-            FileChannel channel = FileChannel.open(
-                    folder.resolve(LOCK), StandardOpenOption.CREATE, StandardOpenOption.READ, StandardOpenOption.WRITE);
-            if (channel.tryLock() == null) {
-                ByteBuffer pid = ByteBuffer.allocate(32);
-                channel.read(pid, 0);
-                channel.close();
-                throw inUse(folder, new String(pid.array(), 0, pid.position(), StandardCharsets.US_ASCII).strip());
-            }
-            channel.truncate(0);
-            channel.write(
-                    StandardCharsets.US_ASCII.encode(ProcessHandle.current().pid() + "\n"), 0);
-            return channel;
-        } catch (IOException | RuntimeException e) {
-            HELD.remove(folder);
-            throw e;
-        }
-    }
-
-    private static OperatorNeededException inUse(Path folder, String pid) {
-        return new OperatorNeededException("The spool " + folder + " is in use by process "
-                + (pid.isEmpty() ? "(unknown)" : pid) + ". End that one first, or name another folder.");
     }
 
     private void recover() throws IOException {
@@ -237,7 +207,6 @@ public final class Spool implements AutoCloseable {
                 }
             }
             lock.close();
-            HELD.remove(folder);
         } catch (IOException e) {
             throw new OperatorNeededException("The spool " + folder + " could not be closed: " + e, e);
         } catch (InterruptedException e) {
