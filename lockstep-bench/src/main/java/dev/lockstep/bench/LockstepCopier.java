@@ -43,7 +43,7 @@ final class LockstepCopier {
     }
 
     /** A JVM that has just started on a busy machine may need seconds for its first connection. */
-    private static Deployment deployment(String port) {
+    static Deployment deployment(String port) {
         return Deployment.parse("redis://127.0.0.1:" + port).toBuilder()
                 .connectTimeout(Duration.ofSeconds(10))
                 .timeout(Duration.ofSeconds(30))

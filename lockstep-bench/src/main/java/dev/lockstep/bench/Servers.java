@@ -2,8 +2,12 @@ package dev.lockstep.bench;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalServer;
 import dev.lockstep.topology.Deployment;
+import java.nio.file.Path;
 import java.time.Duration;
+import java.util.List;
+import java.util.Objects;
 
 /**
  * The deployment that all contenders use.
@@ -42,6 +46,12 @@ record Servers(int shards, int replicas) {
                         .orElse(Duration.ZERO)
                         .toMillis()
                 / 1e3;
+    }
+
+    /** The working folder of a server. It is removed with its deployment, however the benchmark ends. */
+    static Path folder(LocalServer server) {
+        return Path.of(
+                String.valueOf(((List<?>) Objects.requireNonNull(server.command("CONFIG", "GET", "dir"))).get(1)));
     }
 
     OtherClients peers(LocalDeployment started) {

@@ -1,0 +1,153 @@
+package dev.lockstep.bench;
+
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalServer;
+import dev.lockstep.topology.internal.InfoText;
+import java.io.IOException;
+import java.io.PrintStream;
+import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
+import redis.clients.jedis.Jedis;
+
+/** Measures what a primary and its replica spend on one snapshot and the writes after it, beside {@code BGSAVE} and no backup. */
+public final class BackupCost {
+
+    private static final List<Options.Known> OPTIONS = List.of(
+            new Options.Known("--rounds", "counted rounds per way", 5, 1),
+            new Options.Known("--warmups", "rounds before, not counted", 1, 0),
+            new Options.Known("--millis", "how long a round writes, in milliseconds", 20_000, 1),
+            new Options.Known("--keys", "at the start", 500_000, 4),
+            new Options.Known("--rate", "writes per second", 25_000, 1),
+            new Options.Known("--heap", "of the backup's process, in MB", 256, 32));
+
+    private static final List<ResultTable.Column> FIGURES = List.of(
+            new ResultTable.Column("primary's CPU, s", 2, true),
+            new ResultTable.Column("its forks", 0, false),
+            new ResultTable.Column("replica's CPU, s", 2, false),
+            new ResultTable.Column("its forks", 0, false),
+            new ResultTable.Column("writes/s", 0, false),
+            new ResultTable.Column("Lockstep's CPU, s", 2, false),
+            new ResultTable.Column("Lockstep's peak memory, MB", 0, false));
+
+    private static final String LOCKSTEP = "Lockstep";
+    private static final String BGSAVE = "BGSAVE at the primary";
+
+    /** What a server and the processes that it forked have used since its start. */
+    private record Spent(double cpuSeconds, long forks) {
+
+        static Spent of(LocalServer server) {
+            InfoText info = new InfoText(String.valueOf(server.command("INFO")));
+            return new Spent(
+                    Stream.of("user", "sys", "user_children", "sys_children")
+                            .mapToDouble(kind -> Double.parseDouble(String.valueOf(info.field("used_cpu_" + kind))))
+                            .sum(),
+                    info.number("total_forks", 0));
+        }
+
+        Spent since(Spent earlier) {
+            return new Spent(cpuSeconds - earlier.cpuSeconds, forks - earlier.forks);
+        }
+    }
+
+    private final LocalServer primary;
+    private final LocalServer replica;
+    private final MixedWrites writes;
+    private final Options options;
+
+    private BackupCost(LocalDeployment source, MixedWrites writes, Options options) {
+        this.primary = source.primary();
+        this.replica = source.replicas().get(0);
+        this.writes = writes;
+        this.options = options;
+    }
+
+    public static void main(String... arguments) throws InterruptedException, IOException {
+        run(Options.parse(BackupCost.class, OPTIONS, arguments), System.out);
+    }
+
+    static Evidence run(PrintStream out, String... arguments) throws InterruptedException, IOException {
+        return run(Options.read(BackupCost.class, OPTIONS, arguments), out);
+    }
+
+    private static Evidence run(Options options, PrintStream out) throws InterruptedException, IOException {
+        try (LocalDeployment source = LocalRedis.standalone()
+                        .replicas(1)
+                        .config("appendonly", "no")
+                        .config("repl-diskless-sync-delay", "0")
+                        .start();
+                Jedis jedis =
+                        new Jedis(source.primary().host(), source.primary().port(), 60_000);
+                MixedWrites writes = new MixedWrites(source.primary().port(), 20_000)) {
+            CopyData.TOGETHER.fill(jedis, options.number("--keys"));
+            jedis.waitReplicas(1, 0);
+            Evidence evidence = new Evidence(
+                    "backup-cost",
+                    "Lockstep has a heap of " + options.number("--heap") + " MB; " + source.serverVersion(),
+                    options,
+                    out);
+            evidence.compare(
+                    String.format(
+                            Locale.ROOT,
+                            "%,d keys, %,d writes/s for %,d s",
+                            options.number("--keys"),
+                            options.number("--rate"),
+                            options.number("--millis") / 1000),
+                    FIGURES,
+                    List.of(LOCKSTEP, BGSAVE, "No backup"),
+                    way -> way,
+                    new BackupCost(source, writes, options)::round);
+            evidence.write();
+            return evidence;
+        }
+    }
+
+    private double[] round(String way) throws InterruptedException {
+        Path folder = Servers.folder(primary).resolve("backup");
+        Spent primaryBefore = Spent.of(primary);
+        Spent replicaBefore = Spent.of(replica);
+        CopyMethod.Cost own = new CopyMethod.Cost(0, 0, 0, 0);
+        double rate;
+        try {
+            if (way.equals(LOCKSTEP)) {
+                try (BackupProcess backup = BackupProcess.backUp(primary.port(), folder, options.number("--heap"))) {
+                    rate = write();
+                    backup.awaitMoment();
+                    own = backup.end().taken(0);
+                }
+                LockstepCopier.remove(folder);
+            } else {
+                if (way.equals(BGSAVE)) {
+                    primary.command("BGSAVE");
+                }
+                rate = write();
+            }
+        } catch (IOException e) {
+            throw new UncheckedIOException(e);
+        }
+        while (String.valueOf(primary.command("INFO", "persistence")).contains("rdb_bgsave_in_progress:1")) {
+            Thread.sleep(50);
+        }
+        Spent atPrimary = Spent.of(primary).since(primaryBefore);
+        Spent atReplica = Spent.of(replica).since(replicaBefore);
+        return new double[] {
+            atPrimary.cpuSeconds,
+            (double) atPrimary.forks,
+            atReplica.cpuSeconds,
+            (double) atReplica.forks,
+            rate,
+            own.cpuSeconds(),
+            own.peakMegabytes()
+        };
+    }
+
+    /** Returns the writes per second. */
+    private double write() throws IOException {
+        int millis = options.number("--millis");
+        return writes.run(options.number("--rate"), TimeUnit.MILLISECONDS.toNanos(millis), () -> {}) * 1e3 / millis;
+    }
+}

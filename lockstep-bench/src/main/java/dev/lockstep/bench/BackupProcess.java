@@ -1,0 +1,88 @@
+package dev.lockstep.bench;
+
+import dev.lockstep.sync.Backup;
+import dev.lockstep.sync.BackupState;
+import dev.lockstep.sync.Restore;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+
+/** A backup or a restore in a JVM of its own, which prints the time and memory that it used. */
+final class BackupProcess implements AutoCloseable {
+
+    private static final Duration BOUND = Duration.ofMinutes(10);
+
+    private final Process process;
+    private final Path folder;
+
+    private BackupProcess(String job, Path folder, int port, int heapMegabytes) throws IOException {
+        this.folder = folder;
+        this.process = ProcessCopy.start(
+                BackupProcess.class,
+                heapMegabytes,
+                List.of(job, folder.toString(), Integer.toString(port)),
+                ProcessBuilder.Redirect.INHERIT);
+    }
+
+    /** Runs until {@link #end}. */
+    static BackupProcess backUp(int port, Path folder, int heapMegabytes) throws IOException {
+        return new BackupProcess("backup", folder, port, heapMegabytes);
+    }
+
+    static BackupProcess restore(Path folder, int port, int heapMegabytes) throws IOException {
+        return new BackupProcess("restore", folder, port, heapMegabytes);
+    }
+
+    /** Waits until the backup has all that was written before this call. */
+    void awaitMoment() throws InterruptedException {
+        Instant now = Instant.now();
+        while (BackupState.find(folder)
+                .flatMap(BackupState::latest)
+                .filter(now::isBefore)
+                .isEmpty()) {
+            if (!process.isAlive() || Instant.now().isAfter(now.plus(BOUND))) {
+                throw new IllegalStateException("The backup has no new moment");
+            }
+            Thread.sleep(100);
+        }
+    }
+
+    /** Stops a backup, or waits for a restore. */
+    ProcessUsage end() throws IOException {
+        process.getOutputStream().close();
+        return ProcessUsage.parse(new String(process.getInputStream().readAllBytes(), StandardCharsets.UTF_8));
+    }
+
+    @Override
+    public void close() {
+        process.destroyForcibly().onExit().join();
+    }
+
+    public static void main(String... arguments) throws IOException, InterruptedException {
+        long began = System.currentTimeMillis();
+        Path folder = Path.of(arguments[1]);
+        if (arguments[0].equals("restore")) {
+            Restore.latest(folder).to(LockstepCopier.deployment(arguments[2])).run();
+        } else {
+            backUpUntilInputEnds(Backup.of(LockstepCopier.deployment(arguments[2]), folder));
+        }
+        System.out.println(ProcessUsage.since(began));
+    }
+
+    private static void backUpUntilInputEnds(Backup backup) throws IOException, InterruptedException {
+        Thread thread = new Thread(() -> {
+            try {
+                backup.run();
+            } catch (InterruptedException e) {
+                // the benchmark has ended it
+            }
+        });
+        thread.start();
+        System.in.readAllBytes();
+        thread.interrupt();
+        thread.join();
+    }
+}
