@@ -3,7 +3,7 @@
 groups:
   - name: lockstep-watch
     rules:
-      # Findings cover servers, sentinels and copies, so the other meters of watch need no rule.
+      # Findings cover servers, sentinels, copies and backups, so the other meters of watch need no rule.
       - alert: LockstepError
         expr: lockstep_finding{severity="error"} == 1
         for: 1m

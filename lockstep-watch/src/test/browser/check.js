@@ -95,6 +95,21 @@ async function namesStayText(sentinels, target, copyUrl) {
     await stop();
 }
 
+async function aBackupStops(source) {
+    const folder = `${scratch}/backup`;
+    const { page, stop } = await startWatch('backups', '--backup', `${markup('nightly')}=${folder}`, '--backup-age', '20s');
+    await shows(page, '#backups [data-code=no-backup]');
+    const backup = lockstep('backup', '--from', source.uri, '--dir', folder);
+    await shows(page, 'h1[data-health=ok]');
+    await shows(page, '#backups .figures', /Last sound moment.* s ago/);
+    await backup.stop();
+    await shows(page, '#backups [data-code=backup-old]');
+    await look(page, shots, 'old-backup');
+    assert.equal(await page.locator('body u, body script').count(), 0, 'a name became markup');
+    await page.close();
+    await stop();
+}
+
 /** The proxy serves watch under a path. Behind it, a copy makes its full copy, and then watch gets another token. */
 async function behindAProxyWithAToken() {
     const token = randomBytes(16).toString('hex');
@@ -156,6 +171,7 @@ async function check() {
     await shows(page, '#announcement', 'No news from watch');
     await look(page, shots, 'no-watch');
     await behindAProxyWithAToken();
+    await aBackupStops(standby);
     assert.equal(faults.length, 0, 'the looks have faults');
 }
 

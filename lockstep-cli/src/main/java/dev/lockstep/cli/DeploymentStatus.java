@@ -1,5 +1,6 @@
 package dev.lockstep.cli;
 
+import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.doctor.Finding;
 import dev.lockstep.doctor.Severity;
 import dev.lockstep.doctor.Snapshot;
@@ -17,6 +18,7 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.Locale;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -29,6 +31,7 @@ import org.jspecify.annotations.Nullable;
  * @param uncoveredSlots the others, as ranges such as 0-5460, or 7 alone
  * @param health ok, warn or error: the worst of the findings
  * @param findings what is wrong, errors first
+ * @param backup null unless the user has named one
  */
 record DeploymentStatus(
         int schemaVersion,
@@ -41,7 +44,8 @@ record DeploymentStatus(
         List<ShardStatus> shards,
         List<SentinelStatus> sentinels,
         String health,
-        List<FindingStatus> findings) {
+        List<FindingStatus> findings,
+        @Nullable BackupReport backup) {
 
     static final int SLOTS = SlotRange.ALL.size();
 
@@ -113,7 +117,8 @@ record DeploymentStatus(
         }
     }
 
-    static DeploymentStatus of(Deployment deployment, Snapshot snapshot) {
+    static DeploymentStatus of(Deployment deployment, Snapshot snapshot, @Nullable BackupReport backup) {
+        List<Finding> findings = findings(snapshot, backup);
         Topology topology = snapshot.topology();
         List<SlotRange> uncovered = topology.uncovered();
         return new DeploymentStatus(
@@ -126,10 +131,17 @@ record DeploymentStatus(
                 texts(uncovered),
                 topology.shards().stream().map(DeploymentStatus::shard).toList(),
                 snapshot.sentinels().stream().map(DeploymentStatus::sentinel).toList(),
-                snapshot.findings().isEmpty()
-                        ? "ok"
-                        : word(snapshot.findings().get(0).severity()),
-                snapshot.findings().stream().map(DeploymentStatus::finding).toList());
+                findings.isEmpty() ? "ok" : word(findings.get(0).severity()),
+                findings.stream().map(DeploymentStatus::finding).toList(),
+                backup);
+    }
+
+    /** The worst first, since those of a backup are warnings. */
+    static List<Finding> findings(Snapshot snapshot, @Nullable BackupReport backup) {
+        return backup == null
+                ? snapshot.findings()
+                : Stream.concat(snapshot.findings().stream(), backup.findings().stream())
+                        .toList();
     }
 
     private static FindingStatus finding(Finding finding) {

@@ -1,12 +1,15 @@
 package dev.lockstep.cli;
 
+import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.doctor.Doctor;
 import dev.lockstep.doctor.Report;
 import dev.lockstep.doctor.Severity;
 import dev.lockstep.topology.Deployment;
+import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -57,6 +60,17 @@ final class DoctorCommand implements Callable<Integer> {
     @Option(names = "--json", description = "Print one JSON object.", order = 2)
     private boolean json;
 
+    @Option(
+            names = "--backup",
+            paramLabel = "FOLDER",
+            description =
+                    "Also show the last sound moment of this backup, and warn if it is old or there is none. May be repeated.",
+            order = 5)
+    private List<Path> folders = new ArrayList<>();
+
+    @Mixin
+    private final BackupAge backupAge = new BackupAge();
+
     @Mixin
     private final CommonOptions common = new CommonOptions();
 
@@ -75,16 +89,22 @@ final class DoctorCommand implements Callable<Integer> {
                 output.lines(DoctorText.lines(report));
             }
         }
+        List<BackupReport> backups = folders.stream().map(backupAge::examine).toList();
         if (json) {
-            output.json(new Facts(1, reports));
+            output.json(new Facts(1, reports, backups));
+        } else {
+            backups.forEach(backup -> output.lines(DoctorText.lines(backup)));
         }
         if (reports.stream().anyMatch(report -> report.servers() == 0)) {
             return ExitCode.CANNOT_CONNECT;
         }
-        return reports.stream().anyMatch(report -> failOn.isReached(report.findings()))
+        return Stream.concat(
+                                reports.stream().map(Report::findings),
+                                backups.stream().map(BackupReport::findings))
+                        .anyMatch(failOn::isReached)
                 ? ExitCode.FINDINGS
                 : ExitCode.OK;
     }
 
-    private record Facts(int schemaVersion, List<Report> deployments) {}
+    private record Facts(int schemaVersion, List<Report> deployments, List<BackupReport> backups) {}
 }

@@ -6,6 +6,7 @@ import static org.jline.utils.AttributedStyle.DEFAULT;
 import static org.jline.utils.AttributedStyle.RED;
 import static org.jline.utils.AttributedStyle.YELLOW;
 
+import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.doctor.Finding;
 import dev.lockstep.doctor.NotChecked;
 import dev.lockstep.doctor.Report;
@@ -31,7 +32,21 @@ final class DoctorText {
         lines.add(Table.styled(report.deployment(), BOLD));
         lines.add(new AttributedString(report.servers() + " servers answered; " + count(report, Severity.ERROR, "error")
                 + ", " + count(report, Severity.WARN, "warning") + ", " + count(report, Severity.NOTE, "note")));
-        for (Finding finding : report.findings()) {
+        findings(report.findings(), lines);
+        notChecked(report, lines);
+        lines.add(AttributedString.EMPTY);
+        return lines;
+    }
+
+    static List<AttributedString> lines(BackupReport backup) {
+        List<AttributedString> lines = new ArrayList<>(List.of(Table.styled(backup.summary(), BOLD)));
+        findings(backup.findings(), lines);
+        lines.add(AttributedString.EMPTY);
+        return lines;
+    }
+
+    private static void findings(List<Finding> findings, List<AttributedString> lines) {
+        for (Finding finding : findings) {
             lines.add(AttributedString.EMPTY);
             lines.add(new AttributedStringBuilder()
                     .append(finding.severity().name(), style(finding.severity()))
@@ -41,9 +56,6 @@ final class DoctorText {
                     .flatMap(String::lines)
                     .forEach(line -> lines.add(new AttributedString(MARGIN + line)));
         }
-        notChecked(report, lines);
-        lines.add(AttributedString.EMPTY);
-        return lines;
     }
 
     private static String count(Report report, Severity severity, String name) {

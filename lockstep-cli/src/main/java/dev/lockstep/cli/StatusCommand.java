@@ -5,6 +5,7 @@ import dev.lockstep.doctor.Severity;
 import dev.lockstep.doctor.Snapshot;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.TopologyException;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
@@ -75,6 +76,16 @@ final class StatusCommand implements Callable<Integer> {
             order = 3)
     private @Nullable Severity failOn;
 
+    @Option(
+            names = "--backup",
+            paramLabel = "FOLDER",
+            description = "Also show the last sound moment of this backup, and warn if it is old or there is none.",
+            order = 5)
+    private @Nullable Path backup;
+
+    @Mixin
+    private final BackupAge backupAge = new BackupAge();
+
     @Mixin
     private final CommonOptions common = new CommonOptions();
 
@@ -107,12 +118,15 @@ final class StatusCommand implements Callable<Integer> {
 
     private ExitCode once(Observation observation, Output output) {
         Snapshot snapshot = observation.settledSnapshot();
-        show(of(snapshot), output::lines, output);
-        return failOn != null && failOn.isReached(snapshot.findings()) ? ExitCode.FINDINGS : ExitCode.OK;
+        DeploymentStatus status = of(snapshot);
+        show(status, output::lines, output);
+        return failOn != null && failOn.isReached(DeploymentStatus.findings(snapshot, status.backup()))
+                ? ExitCode.FINDINGS
+                : ExitCode.OK;
     }
 
     private DeploymentStatus of(Snapshot snapshot) {
-        return DeploymentStatus.of(deployment, snapshot);
+        return DeploymentStatus.of(deployment, snapshot, backup == null ? null : backupAge.examine(backup));
     }
 
     private ExitCode watch(Observation observation, Duration interval, Output output) throws InterruptedException {
@@ -128,7 +142,7 @@ final class StatusCommand implements Callable<Integer> {
     /** Without a primary, still shows the remaining nodes and what the sentinels report. */
     private ExitCode withoutPrimary(Observation observation, TopologyException why, Output output) {
         DeploymentStatus status = of(observation.snapshot());
-        if (json || status.isAnswered()) {
+        if (json || status.isAnswered() || backup != null) {
             show(status, output::lines, output);
         }
         if (failOn != null && why.kind() == TopologyException.Kind.NO_PRIMARY) {

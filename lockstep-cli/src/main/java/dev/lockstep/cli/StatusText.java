@@ -33,6 +33,9 @@ final class StatusText {
             lines.add(new AttributedString(number((long) status.coveredSlots(), "") + " of "
                     + number((long) DeploymentStatus.SLOTS, "") + " slots are covered"));
         }
+        if (status.backup() != null) {
+            lines.add(new AttributedString(status.backup().summary()));
+        }
         status.findings().forEach(finding -> lines.add(text(finding)));
         if (!status.findings().isEmpty()) {
             lines.add(new AttributedString("What to do about it: see lockstep doctor"));

@@ -19,14 +19,14 @@ import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
 
-/** {@code lockstep watch}: follows deployments and copies, and serves a page, metrics and alarms. */
+/** {@code lockstep watch}: follows deployments, copies and backups, and serves a page, metrics and alarms. */
 @Command(
         name = "watch",
         versionProvider = VersionProvider.class,
         sortOptions = false,
         abbreviateSynopsis = true,
         description = {
-            "Follows deployments and running copies until you press Ctrl-C, and serves a page, /metrics for Prometheus,"
+            "Follows deployments, running copies and backups until you press Ctrl-C, and serves a page, /metrics for Prometheus,"
                     + " /healthz and JSON.",
             "It changes no server."
         },
@@ -42,6 +42,9 @@ final class WatchCommand implements Callable<Integer> {
 
     /** The name ends at the first '=' that a scheme follows. A URI without a name may have such a '=' only after its own scheme. */
     private static final Pattern NAMED = Pattern.compile("(?s)(?![\\w+-]+://)(.*?)=([\\w+-]+://.*)");
+
+    /** A folder with '=' in its path is written with a '/' before that, as in ./a=b. */
+    private static final Pattern NAMED_FOLDER = Pattern.compile("(?s)([^=/]*)=(.+)");
 
     @Parameters(paramLabel = "[NAME=]URI", description = "The deployments, best in quotes.")
     private List<String> deployments = new ArrayList<>();
@@ -62,10 +65,20 @@ final class WatchCommand implements Callable<Integer> {
     private @Nullable Duration copyLag;
 
     @Option(
+            names = "--backup",
+            paramLabel = "[NAME=]FOLDER",
+            description = "The folder of a backup. May be repeated.",
+            order = 5)
+    private List<String> backups = new ArrayList<>();
+
+    @Mixin
+    private final BackupAge backupAge = new BackupAge();
+
+    @Option(
             names = "--history",
             paramLabel = "FOLDER",
             description = "Folder for the history of the last seven days. Default: lockstep-history.",
-            order = 3)
+            order = 7)
     private Path history = Path.of("lockstep-history");
 
     @Option(
@@ -127,17 +140,22 @@ final class WatchCommand implements Callable<Integer> {
     }
 
     private WatchSettings settings() {
-        if (deployments.isEmpty() && copies.isEmpty()) {
+        if (deployments.isEmpty() && copies.isEmpty() && backups.isEmpty()) {
             throw new IllegalArgumentException("Nothing to watch. Name a deployment, such as redis://127.0.0.1:6379");
         }
         WatchSettings settings = new WatchSettings(Access.of(listen, token.read()), history).alarmOn(alarmOn);
         for (String text : deployments) {
-            Named named = Named.of(text);
-            settings.deployment(named.name, Deployment.parse(named.uri, System.getenv()));
+            Named named = Named.of(text, NAMED);
+            settings.deployment(named.name, Deployment.parse(named.value, System.getenv()));
         }
         for (String text : copies) {
-            Named named = Named.of(text);
-            settings.copy(named.name, named.uri);
+            Named named = Named.of(text, NAMED);
+            settings.copy(named.name, named.value);
+        }
+        for (String text : backups) {
+            Named named = Named.of(text, NAMED_FOLDER);
+            Path folder = Path.of(named.value);
+            settings.backup(named.name, folder, () -> backupAge.examine(folder));
         }
         if (copyLag != null) {
             settings.copyLag(copyLag);
@@ -148,10 +166,10 @@ final class WatchCommand implements Callable<Integer> {
         return alarmUrl == null ? settings : settings.alarmUrl(alarmUrl);
     }
 
-    private record Named(@Nullable String name, String uri) {
+    private record Named(@Nullable String name, String value) {
 
-        static Named of(String text) {
-            Matcher parts = NAMED.matcher(text.strip());
+        static Named of(String text, Pattern form) {
+            Matcher parts = form.matcher(text.strip());
             return parts.matches() ? new Named(parts.group(1), parts.group(2)) : new Named(null, text);
         }
     }

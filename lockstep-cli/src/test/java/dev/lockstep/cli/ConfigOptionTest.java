@@ -136,6 +136,9 @@ class ConfigOptionTest {
         assertThat(parse("sync", "--config", "../deploy/systemd/sync-example.yaml")
                         .matchedOptions())
                 .isNotEmpty();
+        assertThat(parse("backup", "--config", "../deploy/systemd/backup-example.yaml")
+                        .hasMatchedOption("--dir"))
+                .isTrue();
         assertThat(parse("watch", "--config", "../deploy/systemd/watch.yaml").matchedPositionals())
                 .isNotEmpty();
     }

@@ -54,7 +54,7 @@ class StatusTextTest {
         Shard shard = new Shard("mymaster", List.of(SlotRange.ALL), 1, primary, List.of(replicas));
         Deployment deployment = Deployment.parse("redis://:secret@10.0.0.1", Map.of());
         return DeploymentStatus.of(
-                deployment, new Snapshot(NOW, new Topology(3, List.of(shard)), List.of(), List.of()));
+                deployment, new Snapshot(NOW, new Topology(3, List.of(shard)), List.of(), List.of()), null);
     }
 
     @Test
@@ -121,7 +121,8 @@ class StatusTextTest {
                 List.of(shard("缓存", List.of("0-16383"), 16384, primary, List.of(fine, dead, demoted, early))),
                 List.of(new SentinelStatus("10.0.0.9:26379", true, null, "10.0.0.1:6379", 4L, "master,s_down", 3, 2)),
                 "ok",
-                List.of());
+                List.of(),
+                null);
         assertThat(StatusText.lines(status)).map(AttributedString::toString).containsExactly("""
                 redis-sentinel://10.0.0.9:26379#缓存  at 2026-11-22T12:00:00.123456Z
 
@@ -150,7 +151,8 @@ class StatusTextTest {
                 List.of(shard("x", List.of("0-16383"), 16384, null, List.of())),
                 List.of(),
                 "ok",
-                List.of());
+                List.of(),
+                null);
         assertThat(StatusText.lines(status)).map(AttributedString::toString).contains("no primary");
     }
 
@@ -182,7 +184,8 @@ class StatusTextTest {
                         "mymaster", List.of("0-16383"), 16384, up(7000, 98_765_432_100L, null), List.of(replica))),
                 List.of(new SentinelStatus("192.168.1.1:26379", true, null, address, 12L, "master", 2, 2)),
                 "ok",
-                List.of());
+                List.of(),
+                null);
         assertThat(StatusText.lines(status)).allMatch(line -> line.columnLength() < 80);
     }
 
@@ -233,7 +236,8 @@ class StatusTextTest {
                 "error",
                 List.of(
                         new FindingStatus("error", "uncovered-slots", null, null, "no shard owns slots 100-102"),
-                        new FindingStatus("warn", "no-primary", "3d3d3d3d", null, "no primary answers of\nit")));
+                        new FindingStatus("warn", "no-primary", "3d3d3d3d", null, "no primary answers of\nit")),
+                null);
         assertThat(StatusText.lines(status)).map(AttributedString::toString).containsExactly("""
                 redis-cluster://10.0.0.1:7000  at 2026-11-22T12:00:00.123456Z
                 16,379 of 16,384 slots are covered
@@ -266,7 +270,8 @@ class StatusTextTest {
                         new Shard("c", List.of(new SlotRange(16382, 16382)), 3, null, List.of())));
         DeploymentStatus status = DeploymentStatus.of(
                 Deployment.parse("redis-cluster://10.0.0.1", Map.of()),
-                new Snapshot(NOW, topology, List.of(), List.of()));
+                new Snapshot(NOW, topology, List.of(), List.of()),
+                null);
         assertThat(status.kind()).isEqualTo("cluster");
         assertThat(status.coveredSlots()).isEqualTo(16381);
         assertThat(status.uncoveredSlots()).containsExactly("7", "16381", "16383");

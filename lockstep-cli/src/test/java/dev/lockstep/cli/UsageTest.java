@@ -50,20 +50,25 @@ class UsageTest {
                 Shows the primaries, how far behind each replica is, what the sentinels say,
                 and what is wrong.
                 For a Redis Cluster it also shows which slots each primary has.
-                      URI               The deployment, best in quotes.
-                  -w, --watch[=TIME]    Repeat until Ctrl-C, every second or at the given
-                                          interval, such as 500ms.
-                      --json            Print one JSON object. With --watch, print one per line.
-                      --fail-on=LEVEL   For monitoring: end with exit code 3 if something is
-                                          wrong. With error, only if calls fail or no failover
-                                          is possible; with warn also for smaller faults, such
-                                          as a dead replica.
-                  -h, --help            Print this help.
-                      --version         Print the version.
-                      --color=WHEN      Use colors: always, never, or auto, which means on a
-                                          terminal unless NO_COLOR is set.
-                      --verbose         Print on stderr what the command is doing.
-                      --debug           Print even more, and the stack trace of a failure.
+                      URI                 The deployment, best in quotes.
+                  -w, --watch[=TIME]      Repeat until Ctrl-C, every second or at the given
+                                            interval, such as 500ms.
+                      --json              Print one JSON object. With --watch, print one per
+                                            line.
+                      --fail-on=LEVEL     For monitoring: end with exit code 3 if something is
+                                            wrong. With error, only if calls fail or no
+                                            failover is possible; with warn also for smaller
+                                            faults, such as a dead replica.
+                      --backup=FOLDER     Also show the last sound moment of this backup, and
+                                            warn if it is old or there is none.
+                      --backup-age=TIME   How old the last sound moment of a --backup may be.
+                                            Default: 10m.
+                  -h, --help              Print this help.
+                      --version           Print the version.
+                      --color=WHEN        Use colors: always, never, or auto, which means on a
+                                            terminal unless NO_COLOR is set.
+                      --verbose           Print on stderr what the command is doing.
+                      --debug             Print even more, and the stack trace of a failure.
 
                 The URI of a deployment is one of these:
                   redis://host:6379

@@ -75,6 +75,23 @@ class ServicesIT {
     }
 
     @Test
+    void aBackupEndsWellOnTerm() throws Exception {
+        Installation installed = new Installation(Kind.DEB, folder);
+        try (LocalDeployment source = LocalRedis.standalone().start()) {
+            Files.writeString(
+                    folder.resolve("backup-standby.yaml"),
+                    "dir: state\nfrom: " + source.uri() + "?connectTimeout=5000ms");
+            Process backup = start(installed, "lockstep-backup@.service", "backup.log");
+            address("backup.log", "The backup is sound");
+
+            backup.destroy();
+
+            await().atMost(BOUND).until(() -> !backup.isAlive());
+            assertThat(backup.exitValue()).isZero();
+        }
+    }
+
+    @Test
     void aCopyThatIsKilledContinuesAndWatchSeesIt() throws Exception {
         Installation installed = new Installation(Kind.DEB, folder);
         try (LocalDeployment source = LocalRedis.standalone()

@@ -11,7 +11,7 @@ import java.util.stream.Collectors;
  * The facts that a receiver gets when a finding appears or is gone.
  *
  * @param status {@code firing} or {@code resolved}, as Prometheus says
- * @param name of the deployment or the copy
+ * @param name of the deployment, the copy or the backup
  * @param summary one line for people
  */
 record Alarm(int schemaVersion, Instant at, String status, String name, String summary, Issue finding) {

@@ -12,6 +12,7 @@ import java.util.Objects;
 final class Page {
 
     static final List<String> FILES = List.of(
+            "backups.js",
             "choices.js",
             "codes-zh.js",
             "copies.js",

@@ -5,6 +5,7 @@ import dev.lockstep.doctor.Severity;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Topology;
 import dev.lockstep.watch.HistoryStore.Stored;
+import dev.lockstep.watch.WatchState.BackupView;
 import dev.lockstep.watch.WatchState.CopyView;
 import dev.lockstep.watch.WatchState.DeploymentState;
 import java.io.UncheckedIOException;
@@ -30,7 +31,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /**
- * Follows deployments and copies until it is closed, and serves what it sees.
+ * Follows deployments, copies and backups until it is closed, and serves what it sees.
  *
  * <p>One thread owns the state. It takes a turn every second, and whenever a topology changes. It never waits for a server or a disk.
  */
@@ -60,6 +61,7 @@ public final class Watch implements AutoCloseable {
 
     private final Map<FollowedDeployment, Examiner> deployments = new LinkedHashMap<>();
     private final List<FollowedCopy> copies = new ArrayList<>();
+    private final List<FollowedBackup> backups = new ArrayList<>();
 
     /** The findings by name, as of the last alarms. */
     private final Map<String, List<Issue>> told = new HashMap<>();
@@ -69,8 +71,7 @@ public final class Watch implements AutoCloseable {
 
     private Watch(WatchSettings settings, HistoryStore store) {
         Map<String, Stored> stored = new HashMap<>();
-        Stream.concat(settings.deployments.keySet().stream(), settings.copies.keySet().stream())
-                .forEach(name -> stored.put(name, store.load(name)));
+        settings.names().forEach(name -> stored.put(name, store.load(name)));
         this.store = store;
         this.alarmOn = settings.alarmOn;
         this.saver = new Saver(store);
@@ -84,6 +85,11 @@ public final class Watch implements AutoCloseable {
             settings.copies.forEach((name, url) -> {
                 List<Issue> issues = stored.getOrDefault(name, Stored.EMPTY).present();
                 copies.add(new FollowedCopy(name, url, settings.access.token(), settings.copyLag, issues));
+                told.put(name, issues);
+            });
+            settings.backups.forEach((name, backup) -> {
+                List<Issue> issues = stored.getOrDefault(name, Stored.EMPTY).present();
+                backups.add(new FollowedBackup(name, backup, issues));
                 told.put(name, issues);
             });
             turn();
@@ -140,6 +146,7 @@ public final class Watch implements AutoCloseable {
         int servers = servers();
         deployments.values().forEach(examiner -> examiner.duty(servers, now));
         copies.forEach(copy -> copy.duty(askers, clock));
+        backups.forEach(backup -> backup.duty(askers, now));
         beginToAwaitWrites();
         publish();
     }
@@ -198,15 +205,13 @@ public final class Watch implements AutoCloseable {
                 each.history.eventChanges(),
                 () -> examiner.stored(each.history.saved(clock.millis())),
                 now));
-        for (FollowedCopy copy : copies) {
-            CopyView view = copy.view();
-            tell(
-                    view.name(),
-                    view.findings(),
-                    0,
-                    () -> Stored.of(History.Saved.EMPTY, view.findings(), List.of()),
-                    now);
-        }
+        copies.stream().map(FollowedCopy::view).forEach(view -> tell(view.name(), view.findings(), now));
+        backups.stream().map(FollowedBackup::view).forEach(view -> tell(view.name(), view.findings(), now));
+    }
+
+    /** For what has findings, but no history. */
+    private void tell(String name, List<Issue> issues, long now) {
+        tell(name, issues, 0, () -> Stored.of(History.Saved.EMPTY, issues, List.of()), now);
     }
 
     private void tell(String name, List<Issue> issues, long events, Supplier<Stored> content, long now) {
@@ -225,14 +230,20 @@ public final class Watch implements AutoCloseable {
                 .map(FollowedCopy::view)
                 .sorted(Comparator.comparingInt(each -> -Issue.worst(each.findings())))
                 .toList();
-        int worst = Stream.concat(
+        List<BackupView> folders = backups.stream()
+                .map(FollowedBackup::view)
+                .sorted(Comparator.comparingInt(each -> -Issue.worst(each.findings())))
+                .toList();
+        int worst = Stream.of(
                         states.stream().map(DeploymentState::findings),
-                        views.stream().map(CopyView::findings))
+                        views.stream().map(CopyView::findings),
+                        folders.stream().map(BackupView::findings))
+                .flatMap(each -> each)
                 .mapToInt(Issue::worst)
                 .max()
                 .orElse(0);
         String version = Objects.requireNonNullElse(Watch.class.getPackage().getImplementationVersion(), "");
-        return new WatchState(1, version, Instant.ofEpochMilli(now), Issue.health(worst), states, views);
+        return new WatchState(1, version, Instant.ofEpochMilli(now), Issue.health(worst), states, views, folders);
     }
 
     private static Runnable guarded(Runnable task) {

@@ -2,6 +2,7 @@ package dev.lockstep.watch;
 
 import static java.util.Map.entry;
 
+import dev.lockstep.watch.WatchState.BackupView;
 import dev.lockstep.watch.WatchState.CopyView;
 import dev.lockstep.watch.WatchState.DeploymentState;
 import dev.lockstep.watch.WatchState.NodeState;
@@ -10,6 +11,8 @@ import io.micrometer.core.instrument.Counter;
 import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.Tags;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
@@ -33,6 +36,8 @@ final class WatchMeters {
             entry("sync.lag.bytes", "How much of the source's stream the target lacks"),
             entry("sync.lag.seconds", "How long the oldest pending write has waited in the copy"),
             entry("verify.different", "Keys that differed in the copy's last comparison"),
+            entry("backup.age.seconds", "The age of the backup's last sound moment"),
+            entry("backup.size.bytes", "The size of the backup's files"),
             entry("alarms.failed", "Alarms that a receiver did not take"));
 
     private final MeterRegistry registry;
@@ -45,6 +50,7 @@ final class WatchMeters {
         WatchMeters meters = new WatchMeters(registry);
         state.deployments().forEach(meters::add);
         state.copies().forEach(meters::add);
+        state.backups().forEach(backup -> meters.add(backup, state.at()));
         meters.counter("alarms.failed", Tags.empty(), failedAlarms);
     }
 
@@ -85,6 +91,18 @@ final class WatchMeters {
             if (last != null && !last.failed()) {
                 gauge("verify.different", tags, last.different());
             }
+        }
+    }
+
+    private void add(BackupView backup, Instant now) {
+        Tags tags = Tags.of("name", backup.name());
+        add(tags, backup.findings());
+        gauge("backup.size.bytes", tags, backup.bytes());
+        if (backup.latest() != null) {
+            seconds(
+                    "backup.age.seconds",
+                    tags,
+                    Math.max(0, Duration.between(backup.latest(), now).toMillis()));
         }
     }
 

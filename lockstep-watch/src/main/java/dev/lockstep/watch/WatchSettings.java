@@ -1,5 +1,6 @@
 package dev.lockstep.watch;
 
+import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.doctor.Severity;
 import dev.lockstep.topology.Deployment;
 import java.net.URI;
@@ -9,20 +10,26 @@ import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.function.Supplier;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * The deployments and copies that a {@link Watch} follows, and where it sends alarms. A method throws an
+ * The deployments, copies and backups that a {@link Watch} follows, and where it sends alarms. A method throws an
  * {@link IllegalArgumentException} if the caller passes a wrong value.
  */
 public final class WatchSettings {
 
     private static final int LONGEST_NAME = 200;
 
+    /** The folder of a backup, and how it is read. */
+    record Backup(Path folder, Supplier<BackupReport> reader) {}
+
     final Access access;
     final Path history;
     final Map<String, Deployment> deployments = new LinkedHashMap<>();
     final Map<String, URI> copies = new LinkedHashMap<>();
+    final Map<String, Backup> backups = new LinkedHashMap<>();
     final List<AlarmReceiver> receivers = new ArrayList<>();
     Severity alarmOn = Severity.WARN;
     Duration copyLag = Duration.ofSeconds(10);
@@ -54,14 +61,30 @@ public final class WatchSettings {
         return this;
     }
 
+    /**
+     * Follows a backup. Without a name it has the path of its folder.
+     *
+     * @param reader looks at the folder, every few seconds and on another thread
+     */
+    public WatchSettings backup(@Nullable String name, Path folder, Supplier<BackupReport> reader) {
+        backups.put(free(name == null ? folder.toString() : name), new Backup(folder, reader));
+        return this;
+    }
+
+    List<String> names() {
+        return Stream.of(deployments, copies, backups)
+                .flatMap(each -> each.keySet().stream())
+                .toList();
+    }
+
     private String free(String name) {
         if (name.isBlank() || name.length() > LONGEST_NAME || name.chars().anyMatch(Character::isISOControl)) {
             throw new IllegalArgumentException("A name has " + name.length() + " characters. Expected 1 to "
                     + LONGEST_NAME + " on one line, such as shop=redis://host:6379");
         }
-        if (deployments.containsKey(name) || copies.containsKey(name)) {
-            throw new IllegalArgumentException(
-                    "Two deployments or copies are named " + name + ". Name each one, such as shop=redis://host:6379");
+        if (names().contains(name)) {
+            throw new IllegalArgumentException("Two deployments, copies or backups are named " + name
+                    + ". Name each one, such as shop=redis://host:6379");
         }
         return name;
     }

@@ -11,7 +11,8 @@ record WatchState(
         Instant at,
         String health,
         List<DeploymentState> deployments,
-        List<CopyView> copies) {
+        List<CopyView> copies,
+        List<BackupView> backups) {
 
     /** One deployment. */
     record DeploymentState(
@@ -86,4 +87,17 @@ record WatchState(
             boolean reached,
             List<Issue> findings,
             @Nullable CopyState state) {}
+
+    /** One backup, with the facts of its last {@link dev.lockstep.doctor.BackupReport}. */
+    record BackupView(
+            String name,
+            String folder,
+            String health,
+            boolean examined,
+            @Nullable String deployment,
+            @Nullable Instant oldest,
+            @Nullable Instant latest,
+            @Nullable Long bytes,
+            @Nullable Integer gaps,
+            List<Issue> findings) {}
 }

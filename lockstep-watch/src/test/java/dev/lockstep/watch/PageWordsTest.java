@@ -34,6 +34,7 @@ class PageWordsTest {
         String doctor = sources(Path.of("../lockstep-doctor/src/main/java"));
         Set<String> codes = found("Rule\\.(?:of|now)\\(\\s*\"([a-z-]+)\"", doctor);
         assertThat(codes).contains("no-primary");
+        codes.addAll(found("\"(no-backup|backup-[a-z]+)\"", doctor));
         codes.addAll(found("\"(copy-[a-z-]+)\"", sources(Path.of("src/main/java"))));
 
         String chinese = Files.readString(PAGE.resolve("codes-zh.js"));

@@ -2,7 +2,7 @@
 
 import { h } from './dom.js';
 import { notes, problems } from './findings.js';
-import { badge, healthOf } from './parts.js';
+import { badge, figure, healthOf } from './parts.js';
 import { bytes, duration, named, say, time } from './words.js';
 
 export function copyList(copies) {
@@ -18,11 +18,6 @@ export function copyList(copies) {
 
 function ends({ state, url }) {
     return state ? ['from', 'to'].map(end => h('span', {}, say(`copy.${end}`), ' ', h('code', {}, state[end]))) : h('code', {}, url);
-}
-
-function figure(key, value, ...more) {
-    return h('div', { key }, h('dt', {}, say(key)), h('dd', {}, h('b', {}, value || say('copy.unknown')),
-        more.filter(Boolean).map(line => h('small', {}, line))));
 }
 
 /**

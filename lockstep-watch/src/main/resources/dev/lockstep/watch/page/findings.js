@@ -11,7 +11,7 @@ const SHELL_LINE = /^(#|(redis-cli|lockstep|sleep|sh|curl|systemctl|journalctl) 
 const PLAIN_START = /^(all|every|it|its|no|primary|replica|sentinel|the|there|they|whether) /;
 const COPIED_MILLIS = 2000;
 
-/** The warnings and errors of a deployment or copy. */
+/** The warnings and errors of a deployment, a copy or a backup. */
 export function problems(subject) {
     const found = problemsOf(subject);
     return found.length > 0 && grouped(found);
@@ -46,7 +46,7 @@ function view(finding) {
     return h('div', { key: finding.where, class: 'finding' },
         h('p', { class: 'headline' }, badge(finding.severity), h('strong', {}, headline(finding))),
         h('p', { class: 'about' },
-            !finding.code.startsWith('copy-') && h('span', {}, place(finding)), // a copy's findings are under its name
+            !/^copy-|backup/.test(finding.code) && h('span', {}, place(finding)), // these findings are under their name
             finding.since && h('span', {}, say('finding.since', { time: time(finding.since) })),
             h('code', {}, finding.code)),
         h('dl', {},

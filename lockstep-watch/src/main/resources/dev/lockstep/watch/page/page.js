@@ -1,5 +1,6 @@
 // Puts the page together, and draws it again whenever there is news or the reader makes a choice.
 
+import { backupList } from './backups.js';
 import { LANGUAGES, THEMES, choices, onChoice } from './choices.js';
 import { copyList } from './copies.js';
 import { counted, detail, overview } from './deployments.js';
@@ -43,7 +44,7 @@ function verdictOn(state) {
     if (news.lost) {
         return { health: 'lost', words: say('lost.title') };
     }
-    const subjects = state ? [...state.deployments, ...state.copies] : [];
+    const subjects = state ? [...state.deployments, ...state.copies, ...state.backups] : [];
     if (subjects.length === 0) {
         return { health: 'waiting', words: say('all.waiting') };
     }
@@ -79,11 +80,12 @@ function lostNotice() {
 }
 
 function facts(state, chosen) {
-    const { deployments, copies } = state;
+    const { deployments, copies, backups } = state;
     const now = Date.parse(state.at);
     const deployment = toShow(deployments, chosen.deployment);
     const unknown = chosen.deployment !== null && chosen.deployment !== deployment?.name;
-    const copiesFirst = copies.length > 0 && badness(copies[0].health) > badness(deployments[0]?.health ?? 'ok');
+    const [copiesFirst, backupsFirst] = [copies, backups].map(([worst]) =>
+        worst && badness(worst.health) > badness(deployments[0]?.health ?? 'ok'));
     shownName = deployment?.name;
     if (deployment) {
         refreshHistory(deployment, chosen.range, draw);
@@ -91,12 +93,15 @@ function facts(state, chosen) {
     return [
         h('p', { key: 'counts', class: 'about' },
             deployments.length > 0 && h('span', {}, counted('all.deployments', deployments)),
-            copies.length > 0 && h('a', { href: '#copies' }, counted('all.copies', copies))),
+            copies.length > 0 && h('a', { href: '#copies' }, counted('all.copies', copies)),
+            backups.length > 0 && h('a', { href: '#backups' }, counted('all.backups', backups))),
         copiesFirst && copyList(copies),
+        backupsFirst && backupList(backups, now),
         overview(deployments, deployment, now),
         unknown && h('p', { key: 'unknown', class: 'panel quiet unknown' }, say('deployment.unknown', { name: chosen.deployment })),
         deployment && detail(deployment, news.past, chosen.range, now),
         !copiesFirst && copyList(copies),
+        !backupsFirst && backupList(backups, now),
     ];
 }
 

@@ -2,7 +2,7 @@
 
 import { linkTo } from './choices.js';
 import { fold, h } from './dom.js';
-import { named } from './words.js';
+import { named, say } from './words.js';
 
 const SIGNS = {
     ok: 'M8 1.5a6.5 6.5 0 1 0 0 13a6.5 6.5 0 0 0 0-13M5.2 8.2l2 2l3.6-4',
@@ -36,6 +36,12 @@ export function sign(health) {
 
 export function badge(health) {
     return h('span', { class: 'badge', 'data-health': health }, sign(health), named('health', health));
+}
+
+/** One figure of a copy or a backup, with further lines in small print. */
+export function figure(key, value, ...more) {
+    return h('div', { key }, h('dt', {}, say(key)), h('dd', {}, h('b', {}, value || say('figure.unknown')),
+        more.filter(Boolean).map(line => h('small', {}, line))));
 }
 
 /** Links, of which one is the present choice. */

@@ -1,0 +1,43 @@
+package dev.lockstep.cli;
+
+import dev.lockstep.doctor.BackupReport;
+import dev.lockstep.sync.BackupState;
+import dev.lockstep.sync.SyncException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import picocli.CommandLine.Option;
+
+/** The option that says how old a backup may be, and the look at a folder that {@code status}, {@code doctor} and {@code watch} share. */
+final class BackupAge {
+
+    @Option(
+            names = "--backup-age",
+            paramLabel = "TIME",
+            description = "How old the last sound moment of a --backup may be. Default: 10m.",
+            converter = Durations.class,
+            order = 6)
+    private Duration most = Duration.ofMinutes(10);
+
+    /** Reads no file of data, and asks no server. */
+    BackupReport examine(Path folder) {
+        String name = folder.toAbsolutePath().toString();
+        try {
+            return BackupState.find(folder)
+                    .map(state -> BackupReport.of(name, content(state), most, Instant.now()))
+                    .orElseGet(() -> BackupReport.absent(name));
+        } catch (SyncException e) {
+            return BackupReport.unreadable(name, String.valueOf(e.getMessage()));
+        }
+    }
+
+    private static BackupReport.Content content(BackupState state) {
+        return new BackupReport.Content(
+                state.deployment(),
+                state.oldest().orElse(null),
+                state.latest().orElse(null),
+                state.bytes(),
+                state.gaps().size(),
+                state.damage());
+    }
+}

@@ -1,0 +1,136 @@
+package dev.lockstep.doctor;
+
+import dev.lockstep.topology.RedisCli;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What was found in the folder of one backup. The caller reads the folder, and this type decides what is wrong.
+ *
+ * @param deployment whose data it holds; null if the folder is no backup, or cannot be read
+ * @param latest its last sound moment; null if it has none
+ * @param ageSeconds of that moment
+ * @param gaps how many times since the oldest moment cannot be restored
+ */
+public record BackupReport(
+        String folder,
+        @Nullable String deployment,
+        @Nullable Instant oldest,
+        @Nullable Instant latest,
+        @Nullable Long ageSeconds,
+        @Nullable Long bytes,
+        @Nullable Integer gaps,
+        List<Finding> findings) {
+
+    /**
+     * The facts of a folder that is a backup.
+     *
+     * @param damage a sentence for each file that is missing or changed
+     */
+    public record Content(
+            String deployment,
+            @Nullable Instant oldest,
+            @Nullable Instant latest,
+            long bytes,
+            int gaps,
+            List<String> damage) {}
+
+    /** @param mostAge how old the last sound moment may be */
+    public static BackupReport of(String folder, Content content, Duration mostAge, Instant now) {
+        List<Finding> findings = new ArrayList<>();
+        // The clock of the machine that makes the backup may be ahead.
+        Long age = content.latest == null
+                ? null
+                : (Long) Math.max(0, Duration.between(content.latest, now).toSeconds());
+        if (age == null) {
+            findings.add(none(
+                    folder,
+                    folder + " has no sound moment",
+                    "Read the log of lockstep backup. Its first moment comes once every shard has sent a snapshot."));
+        } else if (content.latest != null && content.latest.plus(mostAge).isBefore(now)) {
+            findings.add(
+                    finding(
+                            "backup-old",
+                            folder,
+                            "the last sound moment in " + folder + " is " + text(age) + " old",
+                            "A restore would lack all that was written since " + content.latest,
+                            "Start lockstep backup again, or remove the cause that its log names. If it runs only at intervals, raise --backup-age."));
+        }
+        if (!content.damage.isEmpty()) {
+            int others = content.damage.size() - 1;
+            findings.add(finding(
+                    "backup-damaged",
+                    folder,
+                    content.damage.get(0) + (others == 0 ? "" : " (and " + others + " more like this)"),
+                    "The moments that need such a file cannot be restored",
+                    "Take the files from another copy of the backup. This line lists them:\nlockstep verify "
+                            + RedisCli.quoted(folder)));
+        }
+        return new BackupReport(
+                folder,
+                content.deployment,
+                content.oldest,
+                content.latest,
+                age,
+                content.bytes,
+                content.gaps,
+                List.copyOf(findings));
+    }
+
+    /** The folder is missing, or no backup has been started in it. */
+    public static BackupReport absent(String folder) {
+        return without(
+                folder,
+                none(
+                        folder,
+                        "there is no backup in " + folder,
+                        "Start lockstep backup with this folder as --dir, or name the folder that it has."));
+    }
+
+    /** The folder may hold a backup, but the caller cannot tell. */
+    public static BackupReport unreadable(String folder, String why) {
+        return without(
+                folder,
+                finding(
+                        "backup-unreadable",
+                        folder,
+                        why,
+                        "Nobody would notice if the backup stopped",
+                        "Check the folder's disk. Run this command as the user of lockstep backup, and with the same release or a later one."));
+    }
+
+    private static BackupReport without(String folder, Finding why) {
+        return new BackupReport(folder, null, null, null, null, null, null, List.of(why));
+    }
+
+    private static Finding none(String folder, String seen, String cure) {
+        return finding(
+                "no-backup",
+                folder,
+                seen,
+                "Data that is deleted by mistake or lost with its servers cannot be restored",
+                cure);
+    }
+
+    private static Finding finding(String code, String folder, String seen, String matters, String cure) {
+        return new Finding(code, Severity.WARN, folder, null, null, seen, matters, cure);
+    }
+
+    /** One line for people. */
+    public String summary() {
+        return "Backup in " + folder + ": "
+                + (ageSeconds == null
+                        ? "no sound moment is known"
+                        : "sound up to " + latest + ", " + text(ageSeconds) + " ago, of " + deployment);
+    }
+
+    private static String text(long seconds) {
+        if (seconds < 2 * 3_600) {
+            return seconds < 120 ? seconds + " s" : seconds / 60 + " min";
+        }
+        return seconds < 2 * 86_400 ? seconds / 3_600 + " h" : seconds / 86_400 + " days";
+    }
+}

@@ -1,0 +1,68 @@
+package dev.lockstep.watch;
+
+import dev.lockstep.doctor.BackupReport;
+import dev.lockstep.watch.WatchState.BackupView;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
+
+/** One backup under watch: has its folder read, one look at a time. Confined to the thread of {@link Watch}. Time is an argument. */
+final class FollowedBackup {
+
+    static final long EVERY = 5_000;
+
+    /** A network file system may never answer. */
+    static final long PATIENCE = 60_000;
+
+    private final String name;
+    private final String folder;
+    private final Supplier<BackupReport> reader;
+    private @Nullable CompletableFuture<BackupReport> look;
+    private long askedAt;
+    private BackupView view;
+
+    FollowedBackup(String name, WatchSettings.Backup backup, List<Issue> stored) {
+        this.name = name;
+        this.folder = backup.folder().toAbsolutePath().toString();
+        this.reader = backup.reader();
+        this.view = new BackupView(
+                name, folder, Issue.health(Issue.worst(stored)), false, null, null, null, null, null, stored);
+    }
+
+    BackupView view() {
+        return view;
+    }
+
+    void duty(Executor threads, long now) {
+        long waited = Math.abs(now - askedAt); // the clock may have been set back
+        if (look == null) {
+            if (waited >= EVERY) {
+                askedAt = now;
+                look = CompletableFuture.supplyAsync(reader, threads)
+                        .exceptionally(failure -> BackupReport.unreadable(folder, failure.toString()));
+            }
+        } else if (look.isDone()) {
+            show(look.join(), now);
+            look = null;
+        } else if (waited >= PATIENCE) {
+            show(BackupReport.unreadable(folder, folder + " has not answered for a minute"), now);
+        }
+    }
+
+    private void show(BackupReport report, long now) {
+        List<Issue> issues = Issue.following(view.findings(), report.findings(), now);
+        view = new BackupView(
+                name,
+                folder,
+                Issue.health(Issue.worst(issues)),
+                true,
+                report.deployment(),
+                report.oldest(),
+                report.latest(),
+                report.bytes(),
+                report.gaps(),
+                issues);
+    }
+}
