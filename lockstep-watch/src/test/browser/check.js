@@ -96,8 +96,8 @@ async function namesStayText(sentinels, target, copyUrl) {
 }
 
 async function aBackupStops(source) {
-    const folder = `${scratch}/backup`;
-    const { page, stop } = await startWatch('backups', '--backup', `${markup('nightly')}=${folder}`, '--backup-age', '20s');
+    const folder = `${scratch}/${markup('folder')}`;
+    const { page, stop } = await startWatch('backups', '--backup', `nightly=${folder}`, '--backup-age', '20s');
     await shows(page, '#backups [data-code=no-backup]');
     const backup = lockstep('backup', '--from', source.uri, '--dir', folder);
     await shows(page, 'h1[data-health=ok]');
