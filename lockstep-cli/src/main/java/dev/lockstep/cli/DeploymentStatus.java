@@ -1,5 +1,6 @@
 package dev.lockstep.cli;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.doctor.Finding;
 import dev.lockstep.doctor.Severity;
@@ -31,7 +32,7 @@ import org.jspecify.annotations.Nullable;
  * @param uncoveredSlots the others, as ranges such as 0-5460, or 7 alone
  * @param health ok, warn or error: the worst of the findings
  * @param findings what is wrong, errors first
- * @param backup null unless the user has named one
+ * @param backup null, and no key of the JSON, unless the user has named one
  */
 record DeploymentStatus(
         int schemaVersion,
@@ -45,7 +46,7 @@ record DeploymentStatus(
         List<SentinelStatus> sentinels,
         String health,
         List<FindingStatus> findings,
-        @Nullable BackupReport backup) {
+        @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable BackupReport backup) {
 
     static final int SLOTS = SlotRange.ALL.size();
 

@@ -1,5 +1,6 @@
 package dev.lockstep.cli;
 
+import com.fasterxml.jackson.annotation.JsonInclude;
 import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.doctor.Doctor;
 import dev.lockstep.doctor.Report;
@@ -106,5 +107,8 @@ final class DoctorCommand implements Callable<Integer> {
                 : ExitCode.OK;
     }
 
-    private record Facts(int schemaVersion, List<Report> deployments, List<BackupReport> backups) {}
+    private record Facts(
+            int schemaVersion,
+            List<Report> deployments,
+            @JsonInclude(JsonInclude.Include.NON_EMPTY) List<BackupReport> backups) {}
 }
