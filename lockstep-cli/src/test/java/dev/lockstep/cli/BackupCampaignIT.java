@@ -15,6 +15,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.BitSet;
 import java.util.Collections;
 import java.util.Iterator;
@@ -115,10 +116,11 @@ class BackupCampaignIT {
             String figures = check(history, began, ended);
             System.out.printf(
                     Locale.ROOT,
-                    "seed %d: %s; %d writes, %d a second; %s%n",
+                    "seed %d: %s; %d writes in %d s, %d a second; %s%n",
                     seed,
                     faults,
                     writes,
+                    Duration.between(began, ended).toSeconds(),
                     writes * 1000L / Duration.between(began, ended).toMillis(),
                     figures);
         }
@@ -144,8 +146,9 @@ class BackupCampaignIT {
                         .filter(one -> one != primary)
                         .findFirst()
                         .orElseThrow();
+                int[] owners = portOfEachSlot();
                 List<Integer> slots = IntStream.range(slot, slot + 200)
-                        .filter(each -> source.primary(each) == primary)
+                        .filter(each -> owners[each] == primary.port())
                         .boxed()
                         .toList();
                 assertThat(source.moveSlots(primary, other, slots).run()).isTrue();
@@ -161,11 +164,25 @@ class BackupCampaignIT {
     }
 
     private void noteShards() {
-        List<LocalServer> primaries = source.primaries();
+        int[] owners = portOfEachSlot();
         shardOfList.add(IntStream.range(0, WriteHistory.LISTS)
-                .map(list -> primaries.indexOf(
-                        source.primary(KeySlot.of(WriteHistory.key(list).getBytes(StandardCharsets.UTF_8)))))
+                .map(list -> owners[KeySlot.of(WriteHistory.key(list).getBytes(StandardCharsets.UTF_8))])
                 .toArray());
+    }
+
+    /** Asks once, since a question for each slot would make the load last minutes. */
+    private int[] portOfEachSlot() {
+        int[] ports = new int[KeySlot.COUNT];
+        for (Object each : (List<?>) source.primary(0).command("CLUSTER", "SLOTS")) {
+            List<?> range = (List<?>) each;
+            Object port = ((List<?>) range.get(2)).get(1);
+            Arrays.fill(ports, number(range.get(0)), number(range.get(1)) + 1, number(port));
+        }
+        return ports;
+    }
+
+    private static int number(Object reply) {
+        return ((Long) reply).intValue();
     }
 
     private String check(WriteHistory history, Instant began, Instant ended) {
