@@ -80,8 +80,7 @@ public final class BackupCost {
                         .config("appendonly", "no")
                         .config("repl-diskless-sync-delay", "0")
                         .start();
-                Jedis jedis =
-                        new Jedis(source.primary().host(), source.primary().port(), 60_000);
+                Jedis jedis = Servers.patientClient(source.primary());
                 MixedWrites writes = new MixedWrites(source.primary().port(), 20_000)) {
             CopyData.TOGETHER.fill(jedis, options.number("--keys"));
             jedis.waitReplicas(1, 0);

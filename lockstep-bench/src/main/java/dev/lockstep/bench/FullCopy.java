@@ -36,8 +36,6 @@ public final class FullCopy {
     /** The most bookkeeping keys that a copy stores in a target that is not a cluster. */
     private static final int MOST_OWN_KEYS = 8;
 
-    private static final int PATIENCE_MILLIS = 60_000;
-
     private FullCopy() {}
 
     public static void main(String... arguments) throws InterruptedException, IOException {
@@ -113,9 +111,8 @@ public final class FullCopy {
         };
     }
 
-    /** Uses a long timeout, because FLUSHALL is slow on a busy machine. */
     private static void empty(LocalServer server) {
-        try (Jedis jedis = new Jedis(server.host(), server.port(), PATIENCE_MILLIS)) {
+        try (Jedis jedis = Servers.patientClient(server)) {
             jedis.flushAll(FlushMode.SYNC);
         }
     }

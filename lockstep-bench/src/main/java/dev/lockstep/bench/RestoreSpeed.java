@@ -36,7 +36,6 @@ public final class RestoreSpeed {
     private static final String LOCKSTEP = "Lockstep, into a running server";
     private static final String SERVER = "The server, at its start";
     private static final int RATE = 50_000;
-    private static final int PATIENCE_MILLIS = 60_000;
 
     private final Path folder;
     private final int keys;
@@ -82,7 +81,7 @@ public final class RestoreSpeed {
 
     private void backUp(int writes) throws IOException, InterruptedException {
         try (LocalDeployment source = new Servers(0, 0).start();
-                Jedis jedis = client(source.primary());
+                Jedis jedis = Servers.patientClient(source.primary());
                 MixedWrites mixed = new MixedWrites(source.primary().port(), 20_000)) {
             CopyData.TOGETHER.fill(jedis, keys);
             try (BackupProcess backup = BackupProcess.backUp(source.primary().port(), folder, heap)) {
@@ -109,7 +108,7 @@ public final class RestoreSpeed {
 
     private double[] restore(LocalServer target) {
         double before = Servers.cpuSeconds(target.pid());
-        try (Jedis jedis = client(target);
+        try (Jedis jedis = Servers.patientClient(target);
                 BackupProcess restore = BackupProcess.restore(folder, target.port(), heap)) {
             CopyMethod.Cost cost = restore.end().taken(0);
             double cpu = Servers.cpuSeconds(target.pid()) - before;
@@ -124,7 +123,7 @@ public final class RestoreSpeed {
     private double[] start(LocalServer server) throws InterruptedException {
         long began = System.nanoTime();
         server.restart();
-        try (Jedis jedis = client(server)) {
+        try (Jedis jedis = Servers.patientClient(server)) {
             while (jedis.info("persistence").contains("\nloading:1")) {
                 Thread.sleep(10);
             }
@@ -140,9 +139,5 @@ public final class RestoreSpeed {
         if (server.dbSize() < keys || !marks.equals(Objects.toString(server.get(MixedWrites.MARK), ""))) {
             throw new IllegalStateException("A server lacks keys or writes of the backup");
         }
-    }
-
-    private static Jedis client(LocalServer server) {
-        return new Jedis(server.host(), server.port(), PATIENCE_MILLIS);
     }
 }

@@ -8,6 +8,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.Objects;
+import redis.clients.jedis.Jedis;
 
 /**
  * The deployment that all contenders use.
@@ -52,6 +53,11 @@ record Servers(int shards, int replicas) {
     static Path folder(LocalServer server) {
         return Path.of(
                 String.valueOf(((List<?>) Objects.requireNonNull(server.command("CONFIG", "GET", "dir"))).get(1)));
+    }
+
+    /** Has a long timeout, because commands on all keys are slow on a busy machine. */
+    static Jedis patientClient(LocalServer server) {
+        return new Jedis(server.host(), server.port(), 60_000);
     }
 
     OtherClients peers(LocalDeployment started) {

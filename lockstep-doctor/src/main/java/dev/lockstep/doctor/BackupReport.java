@@ -41,23 +41,19 @@ public record BackupReport(
     /** @param mostAge how old the last sound moment may be */
     public static BackupReport of(String folder, Content content, Duration mostAge, Instant now) {
         List<Finding> findings = new ArrayList<>();
-        // The clock of the machine that makes the backup may be ahead.
-        Long age = content.latest == null
-                ? null
-                : (Long) Math.max(0, Duration.between(content.latest, now).toSeconds());
-        if (age == null) {
+        Instant latest = content.latest;
+        Long age = null;
+        if (latest == null) {
             findings.add(none(
                     folder,
                     folder + " has no sound moment",
                     "Read the log of lockstep backup. Its first moment comes once every shard has sent a snapshot."));
-        } else if (content.latest != null && content.latest.plus(mostAge).isBefore(now)) {
-            findings.add(
-                    finding(
-                            "backup-old",
-                            folder,
-                            "the last sound moment in " + folder + " is " + text(age) + " old",
-                            "A restore would lack all that was written since " + content.latest,
-                            "Start lockstep backup again, or remove the cause that its log names. If it runs only at intervals, raise --backup-age."));
+        } else {
+            // The clock of the machine that makes the backup may be ahead.
+            age = Math.max(0, Duration.between(latest, now).toSeconds());
+            if (latest.plus(mostAge).isBefore(now)) {
+                findings.add(old(folder, latest, age));
+            }
         }
         if (!content.damage.isEmpty()) {
             int others = content.damage.size() - 1;
@@ -73,7 +69,7 @@ public record BackupReport(
                 folder,
                 content.deployment,
                 content.oldest,
-                content.latest,
+                latest,
                 age,
                 content.bytes,
                 content.gaps,
@@ -113,6 +109,15 @@ public record BackupReport(
                 seen,
                 "Data that is deleted by mistake or lost with its servers cannot be restored",
                 cure);
+    }
+
+    private static Finding old(String folder, Instant latest, long age) {
+        return finding(
+                "backup-old",
+                folder,
+                "the last sound moment in " + folder + " is " + text(age) + " old",
+                "A restore would lack all that was written since " + latest,
+                "Start lockstep backup again, or remove the cause that its log names. If it runs only at intervals, raise --backup-age.");
     }
 
     private static Finding finding(String code, String folder, String seen, String matters, String cure) {

@@ -25,6 +25,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
@@ -225,14 +226,14 @@ public final class Watch implements AutoCloseable {
     private WatchState state(long now) {
         List<DeploymentState> states = new ArrayList<>();
         deployments.forEach((each, examiner) -> states.add(each.state(examiner.issues(), examiner.isExamined())));
-        states.sort(Comparator.comparingInt(each -> -Issue.worst(each.findings())));
+        states.sort(worstFirst(DeploymentState::findings));
         List<CopyView> views = copies.stream()
                 .map(FollowedCopy::view)
-                .sorted(Comparator.comparingInt(each -> -Issue.worst(each.findings())))
+                .sorted(worstFirst(CopyView::findings))
                 .toList();
         List<BackupView> folders = backups.stream()
                 .map(FollowedBackup::view)
-                .sorted(Comparator.comparingInt(each -> -Issue.worst(each.findings())))
+                .sorted(worstFirst(BackupView::findings))
                 .toList();
         int worst = Stream.of(
                         states.stream().map(DeploymentState::findings),
@@ -244,6 +245,10 @@ public final class Watch implements AutoCloseable {
                 .orElse(0);
         String version = Objects.requireNonNullElse(Watch.class.getPackage().getImplementationVersion(), "");
         return new WatchState(1, version, Instant.ofEpochMilli(now), Issue.health(worst), states, views, folders);
+    }
+
+    private static <T> Comparator<T> worstFirst(Function<T, List<Issue>> findings) {
+        return Comparator.comparingInt(each -> -Issue.worst(findings.apply(each)));
     }
 
     private static Runnable guarded(Runnable task) {
