@@ -19,13 +19,10 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.ZoneOffset;
 import java.time.format.DateTimeFormatter;
-import java.util.HashMap;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
-import java.util.Map;
 import java.util.Set;
-import org.jspecify.annotations.Nullable;
 
 /** One run of a {@link Backup}: it takes the moments, looks after the recorders, and tidies the folder, each on its own thread. */
 final class BackupRun {
@@ -34,9 +31,8 @@ final class BackupRun {
     /** A moment is asked for so long before each full second, so that it is the one that a restore to that second finds. */
     private static final long LEAD_MILLIS = 60;
 
-    private static final Duration STALE = Duration.ofSeconds(30);
+    private static final Duration STALE = BackupFolder.LONGEST_DELAY;
     private static final Duration PATIENCE = Duration.ofMinutes(5);
-    private static final Duration REPEAT = Duration.ofMinutes(1);
     private static final DateTimeFormatter AUTO = DateTimeFormatter.ofPattern(
                     "'auto-'uuuuMMdd'T'HHmmss'Z'", Locale.ROOT)
             .withZone(ZoneOffset.UTC);
@@ -46,10 +42,9 @@ final class BackupRun {
     private final Backup.Choices choices;
     private final Clock clock;
     private final Instant began;
-    private final Map<String, Instant> warned = new HashMap<>();
+    private final BackupWarnings warnings;
     private final Set<String> reportedDamage = new HashSet<>();
     private volatile Set<Path> written = Set.of();
-    private @Nullable Instant troubledSince;
     private Instant reportedGap;
     private Instant unsettledAt;
     private boolean sound;
@@ -59,6 +54,7 @@ final class BackupRun {
         this.folder = folder;
         this.choices = choices;
         this.clock = clock;
+        this.warnings = new BackupWarnings(choices.listener::warning);
         this.began = clock.instant();
         this.reportedGap = began;
         this.unsettledAt = began;
@@ -82,8 +78,9 @@ final class BackupRun {
                         throw new SyncException(
                                 "A thread of the backup has failed with the error that is printed above. Start the backup again: it continues");
                     }
-                    if (once) {
-                        giveUpIfHeldUp();
+                    if (once && warnings.haveLasted(PATIENCE, clock.instant())) {
+                        throw new SyncException(
+                                "The backup was held up for five minutes, and has no new moment. Its warnings say why");
                     }
                     rest(once ? SECOND / 4 : SECOND, since);
                 }
@@ -141,25 +138,8 @@ final class BackupRun {
         return latest.isAfter(unsettledAt);
     }
 
-    private synchronized void giveUpIfHeldUp() {
-        Instant now = clock.instant();
-        if (warned.values().stream()
-                .noneMatch(time -> time.plus(REPEAT.multipliedBy(2)).isAfter(now))) {
-            troubledSince = null;
-        } else if (troubledSince == null) {
-            troubledSince = now;
-        } else if (troubledSince.plus(PATIENCE).isBefore(now)) {
-            throw new SyncException(
-                    "The backup was held up for five minutes, and has no new moment. Its warnings say why");
-        }
-    }
-
-    private synchronized void warn(String text) {
-        Instant now = clock.instant();
-        warned.values().removeIf(time -> time.plus(REPEAT).isBefore(now));
-        if (warned.putIfAbsent(text, now) == null) {
-            choices.listener.warning(text);
-        }
+    private void warn(String text) {
+        warnings.add(text, clock.instant());
     }
 
     private void takeMoments() {

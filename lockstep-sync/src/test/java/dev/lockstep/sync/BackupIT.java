@@ -195,12 +195,34 @@ class BackupIT {
                 assertThat(running.warnings).anyMatch(warning -> warning.contains("base.rdb is missing"));
             }
             assertThat(files(".base.rdb")).hasSize(1);
-
-            backup.every(Duration.ofSeconds(1)).once();
-            assertThat(files(".base.rdb"))
-                    .as("once takes a snapshot that is due")
-                    .hasSize(2);
         }
+    }
+
+    @Test
+    void onceTakesASnapshotThatIsDueAndHandsARunOnBeforeItDeletesIt() throws Exception {
+        Duration second = Duration.ofSeconds(1);
+        try (LocalDeployment source = quick(LocalRedis.standalone()).start()) {
+            Backup backup = RunningBackup.of(source, folder());
+            backup.once();
+            Path first = files(".base.rdb").get(0);
+            source.primary().command("SET", "a", "1");
+            letPass(second);
+            backup.every(second).once();
+            assertThat(files(".base.rdb")).hasSizeGreaterThan(1);
+
+            Path uploads = Files.createDirectory(temp.resolve("uploads"));
+            letPass(second);
+            backup.keep(second)
+                    .after(List.of("cp", "--parents", "-t", uploads.toString()))
+                    .once();
+            assertThat(first).doesNotExist();
+            assertThat(uploads.resolve(folder().relativize(first))).isNotEmptyFile();
+        }
+    }
+
+    private static void letPass(Duration time) {
+        Instant until = Instant.now().plus(time);
+        Awaitility.await().atMost(RunningBackup.BOUND).until(() -> Instant.now().isAfter(until));
     }
 
     @Test

@@ -30,7 +30,7 @@ import org.jspecify.annotations.Nullable;
 public final class BackupFolder {
 
     /** The writes of a moment usually arrive within a second. */
-    private static final Duration LONGEST_DELAY = Duration.ofSeconds(30);
+    public static final Duration LONGEST_DELAY = Duration.ofSeconds(30);
 
     /** A time without a sound moment. It begins at one. */
     public record Gap(Instant from, Instant to, String why) {}

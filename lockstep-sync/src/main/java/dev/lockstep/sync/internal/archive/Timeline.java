@@ -131,7 +131,7 @@ final class Timeline {
     /** The stretch that ends with the latest sound moment. The order counts, since the clock may have been set back. */
     Optional<Stretch> latest() {
         Optional<Stretch> last =
-                stretches.stream().skip(Math.max(0, stretches.size() - 1)).findFirst();
+                stretches.isEmpty() ? Optional.empty() : Optional.of(stretches.get(stretches.size() - 1));
         Instant bound = last.map(one -> one.last.time().plus(LONGEST_STEP)).orElse(Instant.MAX);
         return Stream.concat(exact.stream().filter(one -> one.last.time().isBefore(bound)), last.stream())
                 .max(Comparator.comparing(one -> one.last.time()));

@@ -6,9 +6,11 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
+import java.util.Set;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -39,6 +41,7 @@ public record Manifest(List<Entry> entries) {
     /** @throws OperatorNeededException if it is no manifest */
     public static Manifest parse(Path path, byte[] bytes) {
         List<Entry> entries = new ArrayList<>();
+        Set<String> files = new HashSet<>();
         int number = 0;
         for (String line : text(bytes).lines().map(String::strip).toList()) {
             number++;
@@ -54,10 +57,11 @@ public record Manifest(List<Entry> entries) {
             if (file.matches("(?s).*[/\\\\\\x00].*|\\.\\.?")) {
                 throw wrong(path, number, "has a path; expected the name of a file in the same folder");
             }
-            if (entries.stream().anyMatch(entry -> entry.file.equals(file) || (entry.isBase && type.equals("b")))) {
+            if (files.contains(file) || (type.equals("b") && !entries.isEmpty() && entries.get(0).isBase)) {
                 throw wrong(path, number, "repeats a file, or names a second base");
             }
             if (!type.equals("h")) { // a rewrite has replaced those of the history
+                files.add(file);
                 entries.add(type.equals("b") ? 0 : entries.size(), new Entry(file, type.equals("b"), pairs));
             }
         }
