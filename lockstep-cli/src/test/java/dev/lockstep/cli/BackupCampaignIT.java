@@ -222,15 +222,22 @@ class BackupCampaignIT {
                 .toList());
         Collections.shuffle(seconds, random);
         int restored = 0;
-        int refused = 0;
+        int inGaps = 0;
+        int late = 0;
         long furthest = 0;
         for (Iterator<Long> each = seconds.iterator(); each.hasNext() && restored < DRAWN_SECONDS; ) {
             long second = each.next();
             LocalDeployment target = targets.get(restored % targets.size());
             Run run = restore(target, "--until", Long.toString(second));
             if (run.code() != 0) {
-                assertThat(run.err()).contains("in a gap", "the nearest before it", "the nearest after it");
-                refused++;
+                assertThat(run.err())
+                        .containsAnyOf("in a gap", "came too late")
+                        .contains("the nearest before it", "the nearest after it");
+                if (run.err().contains("in a gap")) {
+                    inGaps++;
+                } else {
+                    late++;
+                }
                 continue;
             }
             assertThat(run.out()).containsAnyOf("a moment by the clock", "exact moment");
@@ -248,7 +255,8 @@ class BackupCampaignIT {
             restored++;
         }
         assertThat(restored).isEqualTo(DRAWN_SECONDS);
-        return refused + " drawn seconds in gaps; the others at most " + furthest + " ms away";
+        return inGaps + " drawn seconds in gaps, " + late + " with a late moment; the others at most " + furthest
+                + " ms away";
     }
 
     private Run restore(LocalDeployment target, String... more) {

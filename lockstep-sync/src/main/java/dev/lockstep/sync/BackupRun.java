@@ -1,5 +1,7 @@
 package dev.lockstep.sync;
 
+import static dev.lockstep.sync.internal.archive.BackupFolder.LONGEST_DELAY;
+
 import dev.lockstep.sync.internal.archive.Archive;
 import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.archive.ClosedFiles;
@@ -28,10 +30,6 @@ import java.util.Set;
 final class BackupRun {
 
     private static final long SECOND = 1_000;
-    /** A moment is asked for so long before each full second, so that it is the one that a restore to that second finds. */
-    private static final long LEAD_MILLIS = 60;
-
-    private static final Duration STALE = BackupFolder.LONGEST_DELAY;
     private static final Duration PATIENCE = Duration.ofMinutes(5);
     private static final DateTimeFormatter AUTO = DateTimeFormatter.ofPattern(
                     "'auto-'uuuuMMdd'T'HHmmss'Z'", Locale.ROOT)
@@ -116,10 +114,12 @@ final class BackupRun {
         recorders.turn(source.shards(), backup);
         written = recorders.runs();
         Instant latest = backup.latestTime().orElse(Instant.EPOCH);
-        boolean isSound = (sound || latest.isAfter(began)) && latest.plus(STALE).isAfter(clock.instant());
+        boolean isSound =
+                (sound || latest.isAfter(began)) && latest.plus(LONGEST_DELAY).isAfter(clock.instant());
         if (isSound && !sound) {
             choices.listener.event("The backup is sound up to " + latest + ", and follows the source");
-        } else if (!isSound && (latest.isAfter(began) || unsettledAt.plus(STALE).isBefore(clock.instant()))) {
+        } else if (!isSound
+                && (latest.isAfter(began) || unsettledAt.plus(LONGEST_DELAY).isBefore(clock.instant()))) {
             warn("The backup has had no sound moment since " + (latest.isAfter(began) ? latest : "its start"));
         }
         sound = isSound;
@@ -147,9 +147,8 @@ final class BackupRun {
         Instant lastExact = began;
         try (MomentSource moments = source.moments(clock)) {
             while (true) {
-                Thread.sleep(SECOND - (clock.millis() + LEAD_MILLIS) % SECOND);
                 try {
-                    Moment moment = moments.byClock();
+                    Moment moment = moments.nextByClock();
                     log.add(moment);
                     if (choices.momentEvery != null && !moment.time().isBefore(lastExact.plus(choices.momentEvery))) {
                         lastExact = moment.time();
@@ -218,10 +217,11 @@ final class BackupRun {
     void addMoment(String name) throws IOException, RetryLaterException, InterruptedException {
         if (BackupFolder.open(folder)
                 .latestTime()
-                .filter(time -> time.plus(STALE).isAfter(began))
+                .filter(time -> time.plus(LONGEST_DELAY).isAfter(began))
                 .isEmpty()) {
-            throw new SyncException("The backup in " + folder + " has no moment of the last " + STALE.toSeconds()
-                    + " s; expected a running one. Start lockstep backup, and wait until it is sound");
+            throw new SyncException(
+                    "The backup in " + folder + " has no moment of the last " + LONGEST_DELAY.toSeconds()
+                            + " s; expected a running one. Start lockstep backup, and wait until it is sound");
         }
         Path file = MomentLog.exact(folder, name);
         if (Files.exists(file)) {
@@ -230,12 +230,12 @@ final class BackupRun {
         try (MomentSource moments = source.moments(clock)) {
             MomentLog.addExact(folder, name, moments.exact());
         }
-        Instant until = clock.instant().plus(STALE);
+        Instant until = clock.instant().plus(LONGEST_DELAY);
         while (!BackupFolder.open(folder).exactMoments().containsKey(name)) {
             if (clock.instant().isAfter(until)) {
                 Files.delete(file);
                 throw new SyncException("The writes up to the moment '" + name + "' have not reached " + folder
-                        + " within " + STALE.toSeconds()
+                        + " within " + LONGEST_DELAY.toSeconds()
                         + " s, so the moment is dropped. Check that the backup runs, with this source");
             }
             Thread.sleep(SECOND / 10);

@@ -39,7 +39,7 @@ public final class Restore {
         return of(folder, BackupFolder::latest);
     }
 
-    /** The latest moment that is not after a time. */
+    /** The latest moment that is not after a time. It is refused if the backup has a gap there, or missed that second. */
     public static Restore at(Path folder, Instant time) {
         return of(folder, backup -> backup.at(time));
     }

@@ -106,6 +106,22 @@ class BackupFormatIT {
     }
 
     @Test
+    void aSecondWhoseMomentCameLateIsNotTakenForTheSecondBefore() throws Exception {
+        Instant second = Instant.ofEpochSecond(1_798_429_071);
+        assertThat(Restore.at(folder, second).time()).isEqualTo(second.minusMillis(58));
+        Instant before = second.minusMillis(1_058);
+        Instant late = second.plusMillis(12);
+        Path moments = folder.resolve("moments/1");
+        Files.writeString(moments, Files.readString(moments).replace("1798429070942", "" + late.toEpochMilli()));
+
+        assertThatThrownBy(() -> Restore.at(folder, second))
+                .hasMessageContainingAll("too late", "before it is " + before, "after it is " + late);
+        assertThat(Restore.at(folder, before).time()).isEqualTo(before);
+        assertThat(Restore.at(folder, second.plusMillis(500)).time()).isEqualTo(late);
+        assertThat(check().verdict()).isEqualTo(FileCheck.Verdict.SOUND);
+    }
+
+    @Test
     void aLaterFormatIsRefused() throws IOException {
         Files.writeString(folder.resolve("lockstep-backup"), "lockstep-backup 2\n");
 

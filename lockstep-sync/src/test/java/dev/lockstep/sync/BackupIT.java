@@ -14,6 +14,7 @@ import java.nio.file.Path;
 import java.nio.file.attribute.PosixFilePermissions;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.List;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
@@ -185,6 +186,22 @@ class BackupIT {
     }
 
     @Test
+    void overASlowNetworkAMomentIsStillJustBeforeItsSecond() throws Exception {
+        try (LocalDeployment source = quick(LocalRedis.standalone()).links(true).start()) {
+            source.clientLink(source.primary()).slow(Duration.ofMillis(80));
+            try (RunningBackup running = new RunningBackup(RunningBackup.of(source, folder()), folder())) {
+                Awaitility.await()
+                        .atMost(RunningBackup.BOUND)
+                        .ignoreException(SyncException.class)
+                        .untilAsserted(() -> {
+                            Instant second = running.awaitMoment().truncatedTo(ChronoUnit.SECONDS);
+                            assertThat(Restore.at(folder(), second).time()).isBetween(second.minusMillis(100), second);
+                        });
+            }
+        }
+    }
+
+    @Test
     void aRunThatHasLostAFileIsReplaced() throws Exception {
         try (LocalDeployment source = quick(LocalRedis.standalone()).start()) {
             Backup backup = RunningBackup.of(source, folder());
@@ -200,17 +217,19 @@ class BackupIT {
 
     @Test
     void onceTakesASnapshotThatIsDueAndHandsARunOnBeforeItDeletesIt() throws Exception {
-        Duration second = Duration.ofSeconds(1);
         try (LocalDeployment source = quick(LocalRedis.standalone()).start()) {
             Backup backup = RunningBackup.of(source, folder());
             backup.once();
             Path first = files(".base.rdb").get(0);
             source.primary().command("SET", "a", "1");
-            letPass(second);
-            backup.every(second).once();
-            assertThat(files(".base.rdb")).hasSizeGreaterThan(1);
+            Path run = folder().resolve("shard-0/run-1/run");
+            long yesterday = Instant.now().minus(Duration.ofHours(25)).toEpochMilli();
+            Files.writeString(run, Files.readString(run).replaceFirst("begun \\d+", "begun " + yesterday));
+            backup.once();
+            assertThat(files(".base.rdb")).hasSize(2);
 
             Path uploads = Files.createDirectory(temp.resolve("uploads"));
+            Duration second = Duration.ofSeconds(1);
             letPass(second);
             backup.keep(second)
                     .after(List.of("cp", "--parents", "-t", uploads.toString()))

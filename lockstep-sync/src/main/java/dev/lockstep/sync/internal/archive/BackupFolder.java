@@ -11,14 +11,17 @@ import java.nio.file.SimpleFileVisitor;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Duration;
 import java.time.Instant;
+import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.NavigableMap;
 import java.util.Optional;
 import java.util.Set;
+import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -31,6 +34,9 @@ public final class BackupFolder {
 
     /** The writes of a moment usually arrive within a second. */
     public static final Duration LONGEST_DELAY = Duration.ofSeconds(30);
+
+    /** The moment of a full second is at most so long before it. */
+    public static final Duration BEFORE_A_SECOND = Duration.ofMillis(100);
 
     /** A time without a sound moment. It begins at one. */
     public record Gap(Instant from, Instant to, String why) {}
@@ -141,7 +147,10 @@ public final class BackupFolder {
         }
     }
 
-    /** The latest moment that is not after a time. A time in a gap, before the first moment or after the last one is refused. */
+    /**
+     * The latest moment that is not after a time. A time in a gap, before the first moment or after the last one is refused, and so
+     * is a second whose moment came too late.
+     */
     public Cut at(Instant time) {
         try {
             Timeline.Stretch exact = null;
@@ -149,22 +158,34 @@ public final class BackupFolder {
                 exact = one.last().time().isAfter(time) ? exact : one;
             }
             Timeline.Stretch around = around(time);
-            Moment found = around == null ? null : notAfter(around, time);
-            if (exact != null && !exact.last().time().isBefore(found == null ? time : found.time())) {
-                return cut(exact, exact.last());
+            NavigableMap<Instant, Moment> near = around == null ? new TreeMap<>() : momentsOf(around);
+            Map.Entry<Instant, Moment> found = near.floorEntry(time);
+            Cut cut;
+            if (exact != null && !exact.last().time().isBefore(found == null ? time : found.getKey())) {
+                cut = cut(exact, exact.last());
+            } else if (around != null && found != null) {
+                cut = cut(around, found.getValue());
+            } else {
+                throw refusal("has no moment at " + time + gapAround(time), time);
             }
-            if (around != null && found != null) {
-                return cut(around, found);
+            if (cut.time().isBefore(time.truncatedTo(ChronoUnit.SECONDS).minus(BEFORE_A_SECOND))) {
+                throw refusal(
+                        "has no moment at " + time + ", because the moment of that second came too late",
+                        time,
+                        near.keySet());
             }
-            String why = gaps().stream()
-                    .filter(gap -> gap.from.isBefore(time) && gap.to.isAfter(time))
-                    .map(gap -> ", which is in a gap: " + gap.why)
-                    .findFirst()
-                    .orElse("");
-            throw refusal("has no moment at " + time + why, time);
+            return cut;
         } catch (IOException e) {
             throw unreadable(folder, e);
         }
+    }
+
+    private String gapAround(Instant time) {
+        return gaps().stream()
+                .filter(gap -> gap.from.isBefore(time) && gap.to.isAfter(time))
+                .map(gap -> ", which is in a gap: " + gap.why)
+                .findFirst()
+                .orElse("");
     }
 
     /** The last stretch that contains a time, or is followed by the next one without a gap at that time. */
@@ -183,21 +204,17 @@ public final class BackupFolder {
         return null;
     }
 
-    private static Moment notAfter(Timeline.Stretch stretch, Instant time) throws IOException {
-        Moment found = stretch.first();
+    private static NavigableMap<Instant, Moment> momentsOf(Timeline.Stretch stretch) throws IOException {
+        NavigableMap<Instant, Moment> all = new TreeMap<>();
         try {
-            for (Moment moment : stretch.file().all()) {
-                boolean fits = !moment.time().isAfter(time)
-                        && !moment.time().isAfter(stretch.last().time());
-                found = fits && moment.time().isAfter(found.time()) ? moment : found;
-            }
+            stretch.file().all().forEach(moment -> all.put(moment.time(), moment));
         } catch (IllegalArgumentException e) {
             throw new OperatorNeededException(
                     stretch.file().path() + " is damaged: " + e.getMessage()
                             + ". Delete that line, or choose another time",
                     e);
         }
-        return found;
+        return all.tailMap(stretch.first().time(), true).headMap(stretch.last().time(), true);
     }
 
     /** The exact moment that has this name. */
@@ -235,9 +252,14 @@ public final class BackupFolder {
     }
 
     private OperatorNeededException refusal(String what, @Nullable Instant time) {
+        return refusal(what, time, Set.of());
+    }
+
+    /** @param near the times of moments within a stretch, of which the timeline has only the ends */
+    private OperatorNeededException refusal(String what, @Nullable Instant time, Set<Instant> near) {
         StringBuilder text = new StringBuilder("The backup in " + folder + " " + what + ". ");
         damage.stream().limit(3).forEach(line -> text.append(line).append(". "));
-        TreeSet<Instant> usable = new TreeSet<>();
+        TreeSet<Instant> usable = new TreeSet<>(near);
         timeline.all()
                 .forEach(one ->
                         usable.addAll(List.of(one.first().time(), one.last().time())));

@@ -43,6 +43,7 @@ public final class MomentSource implements AutoCloseable {
     private final EventLoopGroup loops;
     private final Clock clock;
     private final Map<NodeAddress, ServerProbe> probes = new HashMap<>();
+    private final MomentSchedule schedule = new MomentSchedule();
     private Duration took = Duration.ZERO;
 
     public MomentSource(Deployment source, TopologyWatcher watcher, EventLoopGroup loops, Clock clock) {
@@ -53,9 +54,16 @@ public final class MomentSource implements AutoCloseable {
         this.clock = clock;
     }
 
-    /** @throws RetryLaterException if a primary does not answer, or slots are moving */
-    public Moment byClock() throws RetryLaterException, InterruptedException {
-        return ask(0);
+    /**
+     * Waits until just before the next full second, and asks then.
+     *
+     * @throws RetryLaterException if a primary does not answer, or slots are moving
+     */
+    public Moment nextByClock() throws RetryLaterException, InterruptedException {
+        Thread.sleep(schedule.millisToWait(clock.millis()));
+        Moment moment = ask(0);
+        schedule.answeredIn(took.toMillis());
+        return moment;
     }
 
     /**

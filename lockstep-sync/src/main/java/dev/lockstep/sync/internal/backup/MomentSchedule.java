@@ -1,0 +1,26 @@
+package dev.lockstep.sync.internal.backup;
+
+import dev.lockstep.sync.internal.archive.BackupFolder;
+import java.util.Arrays;
+
+/** Decides when to ask for a moment, so that all answers arrive just before a full second. Confined to one thread. */
+final class MomentSchedule {
+
+    private static final long SECOND = 1_000;
+    /** As early as a restore accepts the moment, which leaves the most time for a busy machine. */
+    private static final long LEAD = BackupFolder.BEFORE_A_SECOND.toMillis() - 10;
+
+    private final long[] latest = new long[5];
+    private int next;
+
+    void answeredIn(long millis) {
+        latest[next] = millis;
+        next = (next + 1) % latest.length;
+    }
+
+    /** Only the quickest of the latest answers counts: it shows a slow network, while a single slow one shows a busy machine. */
+    long millisToWait(long now) {
+        long lead = Math.max(LEAD, Arrays.stream(latest).min().orElseThrow() + LEAD / 2);
+        return SECOND - (now + lead) % SECOND;
+    }
+}
