@@ -47,6 +47,7 @@ class BackupCampaignIT {
     private static final int DRAWN_SECONDS = 10;
     private static final String SLOW = "?connectTimeout=5000ms";
 
+    /** Add new kinds at the end: a kept seed names in {@code -Dlockstep.fault-kinds} how many there were. */
     private enum Fault {
         FAILOVER,
         KILLED_BACKUP,
@@ -98,7 +99,8 @@ class BackupCampaignIT {
                 .start();
         backup = startBackup();
         awaitMomentAfter(Instant.now());
-        List<Fault> faults = new ArrayList<>(List.of(Fault.values()));
+        List<Fault> faults = new ArrayList<>(
+                List.of(Fault.values()).subList(0, Integer.getInteger("lockstep.fault-kinds", Fault.values().length)));
         Collections.shuffle(faults, random);
         noteShards();
         try (WriteHistory history = new WriteHistory(source.uri() + SLOW)) {

@@ -8,6 +8,41 @@ final class Faults {
 
     private static final long MILLIS = World.MILLIS;
 
+    /**
+     * What a seed draws from; a kind that is here several times comes more often. Add new kinds at the end: a kept seed names how many
+     * there were, and draws only from those.
+     */
+    static final List<Kind> KINDS = List.of(
+            Kind.anywhere(Faults::kill),
+            Kind.anywhere(Faults::kill),
+            Kind.anywhere(Faults::freeze),
+            Kind.anywhere(Faults::partition),
+            Kind.anywhere((faults, server, lasts) -> faults.lag(faults.world.oneOf(faults.servers.all), lasts)),
+            Kind.anywhere((faults, server, lasts) -> faults.cutOff(faults.world.oneOf(faults.clients), server, lasts)),
+            Kind.anywhere(Faults::swallow),
+            Kind.anywhere(Faults::reset),
+            Kind.anywhere((faults, server, lasts) -> faults.switchOver(faults.servers.primaries[server.shard])),
+            Kind.inCluster((faults, server, lasts) -> faults.clusterDown(lasts / 4)),
+            Kind.inCluster((faults, server, lasts) -> faults.moveSlot()),
+            Kind.inCluster((faults, server, lasts) -> faults.moveSlot()),
+            Kind.inCluster((faults, server, lasts) -> faults.moveSlot()));
+
+    interface Cause {
+        /** Returns false if this fault is not possible now. */
+        boolean begin(Faults faults, Server server, long lasts);
+    }
+
+    record Kind(boolean needsCluster, Cause cause) {
+        static Kind anywhere(Cause cause) {
+            return new Kind(false, cause);
+        }
+
+        static Kind inCluster(Cause cause) {
+            return new Kind(true, cause);
+        }
+    }
+
+    private final List<Kind> kinds;
     private final World world;
     private final Servers servers;
     private final List<Client> clients;
@@ -18,7 +53,10 @@ final class Faults {
     /** How many steps of faults are still to come. */
     int pending;
 
-    Faults(World world, Servers servers, List<Client> clients) {
+    Faults(World world, Servers servers, List<Client> clients, int kinds) {
+        this.kinds = KINDS.subList(0, kinds).stream()
+                .filter(kind -> servers.cluster || !kind.needsCluster())
+                .toList();
         this.world = world;
         this.servers = servers;
         this.clients = clients;
@@ -40,20 +78,7 @@ final class Faults {
         Server server =
                 world.oneIn(3) ? world.oneOf(servers.all) : servers.primaries[world.below(servers.primaries.length)];
         long lasts = world.upTo(world.oneIn(3) ? 40 * MILLIS : 300 * MILLIS);
-        boolean begun = server.runs()
-                && switch (world.below(servers.cluster ? 13 : 9)) {
-                    case 0, 1 -> kill(server, lasts);
-                    case 2 -> freeze(server, lasts);
-                    case 3 -> partition(server, lasts);
-                    case 4 -> lag(world.oneOf(servers.all), lasts);
-                    case 5 -> cutOff(world.oneOf(clients), server, lasts);
-                    case 6 -> swallow(server, lasts);
-                    case 7 -> reset(server, lasts);
-                    case 8 -> switchOver(servers.primaries[server.shard]);
-                    case 9 -> clusterDown(lasts / 4);
-                    default -> moveSlot(world.below(Servers.SLOTS));
-                };
-        if (begun) {
+        if (server.runs() && world.oneOf(kinds).cause().begin(this, server, lasts)) {
             struck++;
         } else {
             after(world.upTo(10 * MILLIS), this::strike);
@@ -179,7 +204,8 @@ final class Faults {
         return true;
     }
 
-    private boolean moveSlot(int slot) {
+    private boolean moveSlot() {
+        int slot = world.below(Servers.SLOTS);
         if (servers.moving >= 0) {
             return false;
         }

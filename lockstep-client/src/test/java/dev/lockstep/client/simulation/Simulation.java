@@ -35,7 +35,7 @@ final class Simulation {
     private int calls;
     private boolean calm;
 
-    private Simulation(long seed, List<String> story) {
+    private Simulation(long seed, int faultKinds, List<String> story) {
         world = new World(seed, story);
         callersWait = seed % 4 != 1;
         boolean cluster = world.oneIn(2);
@@ -45,18 +45,22 @@ final class Simulation {
         servers.all.forEach(server -> server.lag = world.oneIn(3) ? 30 * World.MILLIS : World.MILLIS);
         promises = new Promises(world, servers);
 
-        faults = new Faults(world, servers, clients);
+        faults = new Faults(world, servers, clients, faultKinds);
     }
 
-    /** Returns the first broken promise; null if the client has kept them all. */
-    static String run(long seed) {
-        return new Simulation(seed, null).run();
+    /**
+     * Returns the first broken promise; null if the client has kept them all.
+     *
+     * @param faultKinds how many of {@link Faults#KINDS} the seed draws from
+     */
+    static String run(long seed, int faultKinds) {
+        return new Simulation(seed, faultKinds, null).run();
     }
 
     /** The history of this seed in words. It ends with the broken promise, if there is one. */
-    static List<String> story(long seed) {
+    static List<String> story(long seed, int faultKinds) {
         List<String> story = new ArrayList<>();
-        new Simulation(seed, story).run();
+        new Simulation(seed, faultKinds, story).run();
         return story;
     }
 

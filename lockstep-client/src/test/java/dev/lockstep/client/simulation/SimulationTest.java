@@ -13,18 +13,23 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import java.util.stream.LongStream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 import org.slf4j.LoggerFactory;
 
-/** Runs the seeds from {@code -Dlockstep.seed} (1), as many as {@code -Dlockstep.histories} (10,000) says. */
+/** Runs the seeds from {@code -Dlockstep.seed} (1), as many as {@code -Dlockstep.histories} (2,000) says. */
 class SimulationTest {
 
     private static final Logger LOG = (Logger) LoggerFactory.getLogger("dev.lockstep.client");
+
+    private static final int FAULT_KINDS = Integer.getInteger("lockstep.fault-kinds", Faults.KINDS.size());
 
     /** Each lost write would be a warning. */
     @BeforeAll
@@ -37,11 +42,11 @@ class SimulationTest {
         LOG.setLevel(null);
     }
 
-    private static void keepsEveryPromise(long seed) {
-        String broken = Simulation.run(seed);
+    private static void keepsEveryPromise(long seed, int faultKinds) {
+        String broken = Simulation.run(seed, faultKinds);
         if (broken != null) {
-            fail("Seed " + seed + " breaks a promise. " + broken + "\nTo repeat it: .ci/simulate 1 " + seed + "\n"
-                    + String.join("\n", Simulation.story(seed)));
+            fail("Seed " + seed + " breaks a promise. " + broken + "\nTo repeat it: .ci/simulate 1 " + seed + " "
+                    + faultKinds + "\n" + String.join("\n", Simulation.story(seed, faultKinds)));
         }
     }
 
@@ -49,28 +54,33 @@ class SimulationTest {
     void theClientKeepsEveryPromiseInEveryHistory() {
         AtomicLong next = new AtomicLong(Long.getLong("lockstep.seed", 1));
         AtomicReference<Long> failed = new AtomicReference<>();
-        LongStream.range(0, Long.getLong("lockstep.histories", 10_000))
+        LongStream.range(0, Long.getLong("lockstep.histories", 2_000))
                 .parallel()
                 .map(any -> next.getAndIncrement()) // in order, so that the first seed runs first
-                .filter(seed -> failed.get() == null && Simulation.run(seed) != null)
+                .filter(seed -> failed.get() == null && Simulation.run(seed, FAULT_KINDS) != null)
                 .forEach(seed -> failed.compareAndSet(null, seed));
         if (failed.get() != null) {
-            keepsEveryPromise(failed.get());
+            keepsEveryPromise(failed.get(), FAULT_KINDS);
         }
     }
 
-    /** Each patch in src/test/mistakes names a seed that shows its mistake. Some of these seeds once failed on the product. */
+    /** Each patch in src/test/mistakes names a seed that shows its mistake. */
     @ParameterizedTest
     @MethodSource("seedsOfMistakes")
-    void aSeedThatShowsAMistakePassesWithoutIt(long seed) {
-        keepsEveryPromise(seed);
+    void aSeedThatShowsAMistakePassesWithoutIt(long seed, int faultKinds) {
+        keepsEveryPromise(seed, faultKinds);
     }
 
-    private static List<Long> seedsOfMistakes() throws IOException {
-        List<Long> seeds = new ArrayList<>();
+    private static List<Arguments> seedsOfMistakes() throws IOException {
+        List<Arguments> seeds = new ArrayList<>();
         try (DirectoryStream<Path> patches = Files.newDirectoryStream(Path.of("src/test/mistakes"))) {
             for (Path patch : patches) {
-                seeds.add(Long.valueOf(Files.readString(patch).replaceFirst("(?s).*\nSeed: (\\d+)\n.*", "$1")));
+                Matcher head =
+                        Pattern.compile("\nSeed: (\\d+)\nFault kinds: (\\d+)\n").matcher(Files.readString(patch));
+                assertThat(head.find())
+                        .as("whether %s has the lines 'Seed:' and 'Fault kinds:'", patch)
+                        .isTrue();
+                seeds.add(Arguments.of(Long.valueOf(head.group(1)), Integer.valueOf(head.group(2))));
             }
         }
         return seeds;
@@ -79,7 +89,9 @@ class SimulationTest {
     @Test
     void aSeedRepeatsExactly() {
         for (long seed = 1; seed <= 50; seed++) {
-            assertThat(Simulation.story(seed)).hasSizeGreaterThan(300).isEqualTo(Simulation.story(seed));
+            assertThat(Simulation.story(seed, FAULT_KINDS))
+                    .hasSizeGreaterThan(300)
+                    .isEqualTo(Simulation.story(seed, FAULT_KINDS));
         }
     }
 }

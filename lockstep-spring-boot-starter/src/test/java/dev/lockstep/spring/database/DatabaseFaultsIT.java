@@ -216,10 +216,13 @@ class DatabaseFaultsIT {
 
     private void causeFaults(DatabasePair pair, Writers with, Writers without) throws InterruptedException {
         Random random = new Random(new SplittableRandom(SEED).nextLong()); // close seeds would begin alike
-        List<Fault> faults = new ArrayList<>(List.of(
+        // Add new kinds at the end: a kept seed names in -Dlockstep.fault-kinds how many there were.
+        List<Fault> kinds = List.of(
                 new Fault("connections ended", pair::endConnections),
                 new Fault("restart", pair::restart),
-                new Fault("switchover", () -> switchOver(pair))));
+                new Fault("switchover", () -> switchOver(pair)));
+        List<Fault> faults =
+                new ArrayList<>(kinds.subList(0, Integer.getInteger("lockstep.fault-kinds", kinds.size())));
         Collections.shuffle(faults, random);
         awaitHits();
         long end = System.nanoTime() + FAULTS.toNanos();
