@@ -58,10 +58,11 @@ class CuresIT {
     }
 
     static IntStream seeds() {
-        return IntStream.rangeClosed(1, SetUp.CAMPAIGN);
+        int first = Integer.getInteger("lockstep.seed", 1);
+        return IntStream.range(first, first + SetUp.CAMPAIGN);
     }
 
-    @ParameterizedTest(allowZeroInvocations = true)
+    @ParameterizedTest(name = "seed {0}", allowZeroInvocations = true)
     @MethodSource("seeds")
     void of_one_to_three_troubles(int seed) throws IOException {
         Random random = new Random(new SplittableRandom(seed).nextLong());
