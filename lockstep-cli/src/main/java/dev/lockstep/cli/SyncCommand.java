@@ -121,8 +121,8 @@ final class SyncCommand implements Callable<Integer> {
     @Option(
             names = "--ignore-source-memory",
             description =
-                    "Start even if the backlog that a copy needs would fill the source's maxmemory. The source may then refuse"
-                            + " writes, or evict keys.",
+                    "Start even if the backlog that a copy needs would fill the source's maxmemory, and eviction cannot"
+                            + " make room for it. The source may then refuse writes.",
             order = 14)
     private boolean ignoreSourceMemory;
 

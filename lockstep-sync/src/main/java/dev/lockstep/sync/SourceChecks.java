@@ -5,6 +5,8 @@ import static dev.lockstep.sync.PreflightChecks.mib;
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.internal.server.ServerFacts;
+import dev.lockstep.topology.internal.Keyspace;
+import java.util.List;
 import java.util.Optional;
 
 /** Finds what a copy would do to a primary of the source, and what it needs from it. Pure functions. */
@@ -18,7 +20,8 @@ final class SourceChecks {
     private SourceChecks() {}
 
     /**
-     * A server without replicas keeps a backlog once a copy is attached, and that counts for its {@code maxmemory}.
+     * A server without replicas keeps a backlog once a copy is attached, and that counts for its {@code maxmemory}. A server
+     * that makes room by eviction does what it was set up to do, so only one that would refuse writes is refused.
      *
      * @param ignored whether the user chose to start anyway
      */
@@ -31,20 +34,40 @@ final class SourceChecks {
         if (limit == 0 || used + backlog <= limit || server.number("connected_slaves") > 0) {
             return Optional.empty();
         }
+        boolean makesRoom = used + backlog - evictable(server, used) <= limit;
         String seen = server.address() + " of the source uses " + mib(used) + " of " + mib(limit)
                 + " (maxmemory), and a copy makes it"
                 + " keep a backlog of " + mib(backlog) + " (repl-backlog-size): it would "
-                + (server.mayEvict() ? "evict keys" : "refuse writes");
+                + (makesRoom ? "evict keys" : "refuse writes")
+                + (makesRoom || !server.mayEvict()
+                        ? ""
+                        : ", since its maxmemory-policy " + server.text("maxmemory_policy")
+                                + " finds too little to evict");
         long room = (limit - used) / 2;
         String advice = (room < LEAST_BACKLOG ? "Raise" : "Lower repl-backlog-size to " + (room >> 10) + "kb, or raise")
                 + " maxmemory to more than " + (((used + backlog) >> 20) + 1) + "mb";
         boolean keepsItAlready = server.number("repl_backlog_active") == 1;
         boolean hardlyNoticed = server.mayEvict() && server.number("evicted_keys") > 0 && backlog <= limit / 100;
         return Optional.of(
-                ignored || keepsItAlready || hardlyNoticed
+                ignored || makesRoom || keepsItAlready || hardlyNoticed
                         ? new Finding(Weight.WARNING, seen, advice)
                         : new Finding(
                                 Weight.FAILS, seen, advice + ". To start all the same, add --ignore-source-memory"));
+    }
+
+    /** How many bytes eviction can free. INFO only counts the keys that expire, so they are taken to be of average size. */
+    private static long evictable(ServerFacts server, long used) {
+        if (!server.mayEvict()) {
+            return 0;
+        }
+        long data = used - server.number("used_memory_startup");
+        if (!server.text("maxmemory_policy").startsWith("volatile-")) {
+            return data;
+        }
+        List<Keyspace> databases = Keyspace.of(server.info());
+        long keys = databases.stream().mapToLong(Keyspace::keys).sum();
+        long expiring = databases.stream().mapToLong(Keyspace::expires).sum();
+        return keys == 0 ? 0 : data / keys * expiring;
     }
 
     /** A server that is not diskless saves the snapshot before it sends it. If it has replicas, the copy reads from those. */

@@ -7,11 +7,13 @@ import static org.awaitility.Awaitility.await;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.topology.Deployment;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -32,7 +34,7 @@ class MemoryAndDiskIT {
     }
 
     @ParameterizedTest
-    @CsvSource({"noeviction, refuse writes", "allkeys-lru, evict keys"})
+    @CsvSource({"noeviction, refuse writes", "allkeys-lru, too little to evict"})
     void aBacklogThatWouldFillTheSourceIsRefused(String policy, String harm) throws InterruptedException {
         try (LocalDeployment source = server().config("maxmemory", "16mb")
                         .config("maxmemory-policy", policy)
@@ -57,6 +59,46 @@ class MemoryAndDiskIT {
                 }
             }
             assertThat(Copies.count(source, "key:")).isEqualTo(1_000);
+        }
+    }
+
+    @Test
+    void aFullCacheIsCopiedWithAWarningIfItHasKeysToEvict() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone()
+                        .config("repl-backlog-size", "1mb")
+                        .start();
+                LocalDeployment target = server().start()) {
+            Copies.fill(source, "key:", 2_000, 4_000);
+            evict(source.primary(), "allkeys-lru");
+            SyncSettings settings = Copies.slow(source, target, spool.resolve("spool"));
+            List<String> warnings = new CopyOnWriteArrayList<>();
+            Backup backup = Backup.of(Deployment.parse(Copies.slow(source.uri())), spool.resolve("backup"))
+                    .listener(new BackupListener() {
+                        @Override
+                        public void warning(String text) {
+                            warnings.add(text);
+                        }
+                    });
+
+            source.primary().command("CONFIG", "SET", "maxmemory-policy", "volatile-lru"); // and no key expires
+            assertThat(settings.preflight().obstacles().toString()).contains("refuse writes", "volatile-lru");
+            assertThatThrownBy(settings::start).hasMessageContaining("refuse writes");
+            assertThatThrownBy(backup::once).hasMessageContaining("refuse writes");
+
+            source.primary().command("CONFIG", "SET", "maxmemory-policy", "allkeys-lru");
+            Preflight preflight = settings.preflight();
+            assertThat(preflight.obstacles()).isEmpty();
+            assertThat(preflight.findings().toString()).contains("it would evict keys");
+            Copies.inStep(settings, BOUND).close();
+            assertThat(Copies.count(target, "key:")).isPositive();
+
+            // A source that still has the backlog of the copy would pass for that reason.
+            source.primary().command("CONFIG", "SET", "repl-backlog-ttl", "1");
+            await().atMost(BOUND)
+                    .until(() -> String.valueOf(source.primary().command("INFO", "replication"))
+                            .contains("repl_backlog_active:0"));
+            backup.once();
+            assertThat(warnings).anyMatch(text -> text.contains("it would evict keys"));
         }
     }
 
