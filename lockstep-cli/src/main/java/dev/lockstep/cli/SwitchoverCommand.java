@@ -57,7 +57,13 @@ final class SwitchoverCommand implements Callable<Integer> {
             order = 1)
     private @Nullable NodeAddress to;
 
-    @Option(names = "--json", description = "Print one JSON object.", order = 2)
+    @Option(
+            names = "--accept-differences",
+            description = "Go on even if applications could not log in or write at the new primary.",
+            order = 2)
+    private boolean acceptDifferences;
+
+    @Option(names = "--json", description = "Print one JSON object.", order = 3)
     private boolean json;
 
     @Mixin
@@ -72,7 +78,7 @@ final class SwitchoverCommand implements Callable<Integer> {
     private ExitCode run(Output output) {
         try (Observation observation = new Observation(deployment)) {
             observation.awaitPrimary();
-            Switchover done = Switchover.run(observation.watcher(), to, output::progress);
+            Switchover done = Switchover.run(observation.watcher(), to, acceptDifferences, output::progress);
             SwitchoverFacts facts = SwitchoverFacts.of(deployment, done);
             if (json) {
                 output.json(facts);

@@ -32,6 +32,7 @@ class SwitchoverIT {
         try (LocalDeployment redis =
                 LocalRedis.sentinel().password("s3cret").quickDemotion(true).start()) {
             LocalServer first = redis.primary();
+            first.command("ACL", "SETUSER", "leftover", "on", ">s3cret");
             Run text = Run.of("switchover", redis.uri());
             assertThat(text.code()).as(text.err()).isZero();
             LocalServer second = redis.primary();
@@ -43,10 +44,17 @@ class SwitchoverIT {
                     .doesNotContain("s3cret", "note");
             assertThat(text.err())
                     .contains("Looking at mymaster", "Writes are held back", at(second) + " is the primary")
+                    .containsSubsequence("Warning: the user leftover could not log in", "Writes are held back")
                     .doesNotContain("s3cret");
 
-            Run json = Run.of("switchover", "--json", "--to", at(first), redis.uri());
+            second.command("ACL", "SETUSER", "default", ">only-here");
+            Run lockout = Run.of("switchover", "--to", at(first), redis.uri());
+            assertThat(lockout.code()).isEqualTo(1);
+            assertThat(lockout.err()).contains("the user default ", "it is connected now", "--accept-differences");
+
+            Run json = Run.of("switchover", "--json", "--accept-differences", "--to", at(first), redis.uri());
             assertThat(json.code()).as(json.err()).isZero();
+            assertThat(json.err()).contains("Warning: the user default could not log in at " + at(first));
             assertThat(json.out().lines()).hasSize(1);
             Released.holds("switchover", json);
             JsonNode done = JsonMapper.shared().readTree(json.out());

@@ -244,7 +244,7 @@ public final class Lockstep implements AutoCloseable {
      * @throws SwitchoverException if the switchover would not be safe, or has failed. The exception says whether anything has changed
      */
     public Switchover switchover() {
-        return switchTo(null);
+        return switchTo(null, false);
     }
 
     /**
@@ -254,11 +254,28 @@ public final class Lockstep implements AutoCloseable {
      * @throws SwitchoverException if the switchover would not be safe, or has failed. The exception says whether anything has changed
      */
     public Switchover switchover(String replica) {
-        return switchTo(NodeAddress.parse(replica));
+        return switchTo(NodeAddress.parse(replica), false);
     }
 
-    private Switchover switchTo(@Nullable NodeAddress replica) {
-        return Switchover.run(watcher, replica, what -> log.info("{}", what));
+    /**
+     * As {@link #switchover(String)}, or as {@link #switchover()} if {@code replica} is null.
+     *
+     * @param acceptDifferences whether to go on, with a warning in the log, if applications could not log in or write at the new
+     *     primary. What could lose an acknowledged write is still refused
+     * @throws SwitchoverException if the switchover would not be safe, or has failed. The exception says whether anything has changed
+     */
+    public Switchover switchover(@Nullable String replica, boolean acceptDifferences) {
+        return switchTo(replica == null ? null : NodeAddress.parse(replica), acceptDifferences);
+    }
+
+    private Switchover switchTo(@Nullable NodeAddress replica, boolean acceptDifferences) {
+        return Switchover.run(watcher, replica, acceptDifferences, line -> {
+            if (line.startsWith(Switchover.WARNING)) {
+                log.warn("{}", line);
+            } else {
+                log.info("{}", line);
+            }
+        });
     }
 
     /** Ends all calls that are still open, then closes every connection. */

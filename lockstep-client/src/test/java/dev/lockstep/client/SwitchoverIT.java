@@ -65,7 +65,11 @@ class SwitchoverIT {
             load.awaitCalls(500);
             LocalServer old = redis.primary(0);
             LocalServer replica = redis.replicas(old).get(0);
-            Switchover done = cache.switchover(at(replica).toString());
+            old.command("ACL", "SETUSER", "default", ">only-here");
+            assertThatThrownBy(() -> cache.switchover(at(replica).toString()))
+                    .isInstanceOf(SwitchoverException.class)
+                    .hasMessageContainingAll("it is connected now", "acceptDifferences");
+            Switchover done = cache.switchover(at(replica).toString(), true);
             load.awaitCalls(500);
 
             load.stop();

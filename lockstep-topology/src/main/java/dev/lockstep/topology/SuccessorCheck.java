@@ -6,14 +6,21 @@ import io.lettuce.core.RedisCommandExecutionException;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 
 /** Compares the primary with each replica that may take over, for differences that applications would notice. */
 final class SuccessorCheck {
     /* It refuses only what stops applications. Other differences may be the very purpose of the switchover, so it names them. */
 
     private static final String NEEDED_REPLICAS = "min-replicas-to-write";
+
+    /** A field of CLIENT LIST. No value there has a blank. */
+    private static final Pattern USER = Pattern.compile(" user=(\\S+)");
 
     private final SwitchoverRun run;
     private final RedisCli cli;
@@ -31,7 +38,8 @@ final class SuccessorCheck {
      * Compares as much as this user may see.
      *
      * @param replicas how many replicas the next primary will have
-     * @throws SwitchoverException if applications could not log in or write at a successor. Its message has commands that fix this
+     * @throws SwitchoverException if applications could not log in or write at a successor, unless the caller accepts that. Its message
+     *     has commands that fix this
      */
     void check(NodeAddress primary, Collection<NodeAddress> successors, int replicas) {
         NodeSetup present = ask(primary);
@@ -41,9 +49,12 @@ final class SuccessorCheck {
             checkWrites(present, next, replicas);
             tellOfOtherDifferences(present, next);
         }
-        if (!objections.isEmpty()) {
+        if (run.acceptsDifferences()) {
+            objections.forEach(run::warn);
+        } else if (!objections.isEmpty()) {
             throw SwitchoverException.refused(
                     String.join("; ", objections)
+                            + ". To go on all the same, add --accept-differences (in Java: acceptDifferences)"
                             + ". These lines fix it until that server restarts; CONFIG REWRITE, or ACL"
                             + " SAVE with an aclfile, keeps the change",
                     lines);
@@ -57,23 +68,47 @@ final class SuccessorCheck {
         try {
             users = connection.askForList("ACL", "LIST");
         } catch (RedisCommandExecutionException e) {
-            run.tell("The users of " + node + " are not compared, since " + e.getMessage());
+            run.warn("The users of " + node + " are not compared, since " + e.getMessage());
         }
         try {
             Equipment.SETTINGS.forEach(name -> settings.putAll(connection.askForMap("CONFIG", "GET", name)));
         } catch (RedisCommandExecutionException e) {
-            run.tell("The settings of " + node + " are not compared, since " + e.getMessage());
+            run.warn("The settings of " + node + " are not compared, since " + e.getMessage());
         }
         String info = connection.ask("INFO");
         return new NodeSetup(node, new InfoText(info), new Equipment(users, info), settings);
     }
 
     private void checkUsers(NodeSetup present, NodeSetup next) {
-        for (String user : present.equipment.usersLockedOutAt(next.equipment)) {
-            objections.add("the user " + user + " could not log in at " + next.address + " as it does at "
-                    + present.address + ", since servers do not replicate users");
-            lines.add(present.equipment.copyUser(cli, user, present.address, next.address));
+        List<String> lockedOut = present.equipment.usersLockedOutAt(next.equipment);
+        if (lockedOut.isEmpty()) {
+            return;
         }
+        Set<String> idle = new HashSet<>(lockedOut);
+        String use = "it is connected now";
+        try {
+            idle.removeAll(connectedUsers(present.address));
+        } catch (RedisCommandExecutionException e) {
+            idle.clear(); // any of them may be connected
+            use = "it is not known whether it is connected now, since " + e.getMessage();
+        }
+        for (String user : lockedOut) {
+            String seen = "the user " + user + " could not log in at " + next.address + " as it does at "
+                    + present.address + " (servers do not replicate users)";
+            if (idle.contains(user)) {
+                run.warn(seen + ", but it is not connected now. lockstep doctor has the line that copies it");
+            } else {
+                objections.add(seen + ", and " + use);
+                lines.add(present.equipment.copyUser(cli, user, present.address, next.address));
+            }
+        }
+    }
+
+    private Set<String> connectedUsers(NodeAddress node) {
+        return USER.matcher(run.dataNode(node).ask("CLIENT", "LIST"))
+                .results()
+                .map(found -> found.group(1))
+                .collect(Collectors.toSet());
     }
 
     private void checkWrites(NodeSetup present, NodeSetup next, int replicas) {
@@ -109,7 +144,7 @@ final class SuccessorCheck {
             }
         }
         if (!differences.isEmpty()) {
-            run.tell(next.address + " differs from the primary: " + String.join("; ", differences)
+            run.warn(next.address + " differs from the primary: " + String.join("; ", differences)
                     + ". lockstep doctor has the lines that make them alike");
         }
     }

@@ -29,6 +29,9 @@ public record Switchover(
         String history,
         List<String> remarks) {
 
+    /** Begins each line of progress that warns of what applications may notice at the new primary. */
+    public static final String WARNING = "Warning: ";
+
     public Switchover {
         remarks = List.copyOf(remarks);
     }
@@ -43,10 +46,24 @@ public record Switchover(
      * @param watcher of the deployment, open
      * @param target the replica that shall be primary; null: of a Sentinel group or a cluster of one shard the one that its
      *     servers, or its offset, prefer
-     * @param progress receives lines for people about each step, on another thread
+     * @param progress receives lines for people about each step, on another thread. A warning begins with {@link #WARNING}
      * @throws SwitchoverException if it would not be safe, or failed; it says whether anything changed
      */
     public static Switchover run(TopologyWatcher watcher, @Nullable NodeAddress target, Consumer<String> progress) {
-        return SwitchoverRun.run(watcher, target, progress);
+        return run(watcher, target, false, progress);
+    }
+
+    /**
+     * As {@link #run(TopologyWatcher, NodeAddress, Consumer)}.
+     *
+     * @param acceptDifferences whether to go on, with a warning, if applications could not log in or write at the new primary. What
+     *     could lose an acknowledged write is still refused
+     */
+    public static Switchover run(
+            TopologyWatcher watcher,
+            @Nullable NodeAddress target,
+            boolean acceptDifferences,
+            Consumer<String> progress) {
+        return SwitchoverRun.run(watcher, target, acceptDifferences, progress);
     }
 }

@@ -26,19 +26,25 @@ final class SwitchoverRun implements AutoCloseable {
     private static final long PAUSE = Duration.ofMillis(3).toNanos();
 
     private final TopologyWatcher watcher;
+    private final boolean acceptsDifferences;
     private final Consumer<String> progress;
     private final AdminConnections connections;
     private volatile boolean stopped;
     private boolean carriedThrough;
 
-    private SwitchoverRun(TopologyWatcher watcher, Consumer<String> progress) {
+    private SwitchoverRun(TopologyWatcher watcher, boolean acceptsDifferences, Consumer<String> progress) {
         this.watcher = watcher;
+        this.acceptsDifferences = acceptsDifferences;
         this.progress = progress;
         this.connections = new AdminConnections(watcher, CLIENT_NAME);
     }
 
-    static Switchover run(TopologyWatcher watcher, @Nullable NodeAddress target, Consumer<String> progress) {
-        SwitchoverRun run = new SwitchoverRun(watcher, progress);
+    static Switchover run(
+            TopologyWatcher watcher,
+            @Nullable NodeAddress target,
+            boolean acceptsDifferences,
+            Consumer<String> progress) {
+        SwitchoverRun run = new SwitchoverRun(watcher, acceptsDifferences, progress);
         CompletableFuture<Switchover> result = new CompletableFuture<>();
         Thread thread = new Thread(() -> run.complete(result, target), "lockstep-switchover");
         thread.start();
@@ -90,6 +96,10 @@ final class SwitchoverRun implements AutoCloseable {
         return watcher;
     }
 
+    boolean acceptsDifferences() {
+        return acceptsDifferences;
+    }
+
     /** Monotonic nanoseconds. */
     long now() {
         return watcher.clock().getAsLong();
@@ -97,6 +107,10 @@ final class SwitchoverRun implements AutoCloseable {
 
     void tell(String what) {
         progress.accept(what);
+    }
+
+    void warn(String what) {
+        tell(Switchover.WARNING + what);
     }
 
     /** Throws if the caller has asked to stop. Call it before each step that cannot be undone. */

@@ -2,6 +2,7 @@ package dev.lockstep.topology;
 
 import static dev.lockstep.topology.Watched.at;
 import static dev.lockstep.topology.Watched.until;
+import static java.nio.charset.StandardCharsets.US_ASCII;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
 import static org.junit.jupiter.api.Assumptions.assumeFalse;
@@ -10,6 +11,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import java.io.IOException;
+import java.net.Socket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
@@ -86,20 +88,26 @@ class SwitchoverAdviceIT {
     }
 
     @Test
-    void replicas_at_which_applications_could_not_log_in_or_write_do_not_take_over() {
+    void replicas_at_which_applications_could_not_log_in_or_write_do_not_take_over() throws IOException {
         try (LocalDeployment servers =
-                LocalRedis.sentinel().replicas(1).quickDemotion(true).start()) {
+                        LocalRedis.sentinel().replicas(1).quickDemotion(true).start();
+                Socket shop = connectionTo(servers.primary())) {
             LocalServer replica = servers.replicas().get(0);
             String[] user = ("ACL SETUSER shop on >" + SECRET + " ~* +@all").split(" ");
             servers.primary().command(user);
+            servers.primary().command("ACL", "SETUSER", "leftover", "on", ">" + SECRET);
+            logIn(shop, "shop");
             replica.command("CONFIG", "SET", "min-replicas-to-write", "2");
             replica.command("CONFIG", "SET", "maxmemory", "1000");
             assertThat(refusal(servers.uri()))
                     .contains(
                             "the user shop could not log in at " + at(replica),
+                            "it is connected now",
+                            "--accept-differences",
                             "ACL SETUSER shop resetkeys",
                             "CONFIG SET min-replicas-to-write 1\n",
-                            "CONFIG SET maxmemory 0\n");
+                            "CONFIG SET maxmemory 0\n")
+                    .doesNotContain("leftover");
 
             replica.command(user);
             replica.command("CONFIG", "SET", "min-replicas-to-write", "1");
@@ -107,7 +115,56 @@ class SwitchoverAdviceIT {
             List<String> told = new CopyOnWriteArrayList<>();
             SentinelSwitchoverIT.switchTo(servers.uri(), null, told::add);
             assertThat(told).anyMatch(line -> line.contains("min-replicas-to-write is '1', not '0'"));
+            assertThat(told.stream().takeWhile(line -> !line.startsWith("Writes are held back")))
+                    .anyMatch(line -> line.startsWith("Warning: the user leftover could not log in at " + at(replica)));
         }
+    }
+
+    @Test
+    void in_a_cluster_too_only_a_user_who_may_be_connected_stops_it() throws IOException {
+        try (LocalDeployment servers = LocalRedis.cluster().shards(1).start()) {
+            LocalServer primary = servers.primary();
+            primary.command("ACL", "SETUSER", "shop", "on", ">" + SECRET);
+            try (Socket shop = connectionTo(primary)) {
+                logIn(shop, "shop");
+                assertThat(refusal(servers.uri())).contains("the user shop ", "it is connected now");
+            }
+            primary.command("CLIENT", "KILL", "USER", "shop"); // the server may not have seen the close yet
+
+            assertThat(refusal(withoutClientList(servers)))
+                    .contains("the user shop ", "not known whether it is connected", "NOPERM", "--accept-differences");
+
+            List<String> told = new CopyOnWriteArrayList<>();
+            assertThat(SentinelSwitchoverIT.switchTo(servers.uri(), null, told::add)
+                            .from())
+                    .isEqualTo(at(primary));
+            assertThat(told).anyMatch(line -> line.startsWith("Warning: the user shop "));
+        }
+    }
+
+    @Test
+    void who_may_not_list_the_clients_of_a_cluster_is_not_stopped_if_the_users_are_alike() {
+        try (LocalDeployment servers = LocalRedis.cluster().shards(1).start()) {
+            assertThat(switchOver(withoutClientList(servers)).remarks()).isEmpty();
+        }
+    }
+
+    /** The URI of a user who may not call CLIENT LIST. */
+    private static String withoutClientList(LocalDeployment servers) {
+        String user = "ACL SETUSER blind on >" + SECRET + " ~* +@all -client +client|id +client|setname";
+        servers.dataNodes().forEach(node -> node.command(user.split(" ")));
+        return servers.uri().replace("://", "://blind:" + SECRET + "@");
+    }
+
+    private static Socket connectionTo(LocalServer server) throws IOException {
+        Socket socket = new Socket(server.host(), server.port());
+        socket.setSoTimeout(20_000);
+        return socket;
+    }
+
+    private static void logIn(Socket socket, String user) throws IOException {
+        socket.getOutputStream().write(("AUTH " + user + " " + SECRET + "\r\n").getBytes(US_ASCII));
+        assertThat(socket.getInputStream().readNBytes(3)).asString(US_ASCII).isEqualTo("+OK");
     }
 
     @Test
