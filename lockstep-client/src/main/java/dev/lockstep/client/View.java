@@ -26,8 +26,9 @@ import org.jspecify.annotations.Nullable;
  * them. There are two exceptions. If you do not wait for a read that a replica answers, it may see a write that you call after it. And
  * blocking commands keep their order only in a {@link #batch} or a {@linkplain #connection() pipeline}.
  *
- * <p>Commands that change the state of a connection (MULTI, SELECT, SUBSCRIBE, …) throw an {@link UnsupportedOperationException}, even
- * from {@link #async()}. Its message says what to use instead.
+ * <p>A command that needs a connection of its own (WAIT, SUBSCRIBE, …) fails with an {@link UnsupportedOperationException}, whose
+ * message says what to use instead. It fails alone, like any other call. Only MULTI, WATCH, SELECT, AUTH, HELLO and RESET throw at once,
+ * even from {@link #async()} and in a {@link #batch}, since the calls after them would mean something else without them.
  *
  * @param <K> key type
  * @param <V> value type

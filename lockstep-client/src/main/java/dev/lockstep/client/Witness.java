@@ -81,7 +81,11 @@ public final class Witness<K, V> {
     }
 
     private Call call(Witnessed<K, V, ?> command) {
-        CommandTraits traits = CommandPath.checkShareable(command);
+        CommandTraits traits = CommandTraits.of(command);
+        RuntimeException refusal = CommandPath.refusal(command, traits);
+        if (refusal != null) {
+            throw refusal;
+        }
         Request request = Request.of(command);
         if (traits.blocks(request)) {
             throw new UnsupportedOperationException(command.getType()

@@ -6,28 +6,39 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
 
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.AppenderBase;
+import dev.lockstep.client.internal.route.ShardRoute;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import io.lettuce.core.RedisException;
+import io.lettuce.core.RedisFuture;
 import io.lettuce.core.ScriptOutputType;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 import io.lettuce.core.codec.StringCodec;
+import io.lettuce.core.output.StatusOutput;
+import io.lettuce.core.protocol.ProtocolKeyword;
 import io.lettuce.core.resource.ClientResources;
 import io.lettuce.core.support.ConnectionPoolSupport;
 import io.netty.handler.codec.DecoderException;
 import io.netty.util.concurrent.FastThreadLocalThread;
 import java.nio.ByteBuffer;
+import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
+import java.util.function.Function;
 import org.apache.commons.pool2.impl.GenericObjectPoolConfig;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.slf4j.LoggerFactory;
 
 /** A connection means what it means in Lettuce, or says at once that it does not. */
 @Execution(ExecutionMode.SAME_THREAD)
@@ -41,14 +52,14 @@ class ConnectionIT {
     private final Lockstep cache = Lockstep.connect(REDIS.uri());
 
     @Test
-    void nothingFollowsARefusedCall() {
+    void nothingFollowsARefusedCallThatLaterCallsDependOn() {
         List<Consumer<RedisAsyncCommands<String, String>>> refused = List.of(
                 RedisAsyncCommands::multi,
                 calls -> calls.watch("key"),
                 calls -> calls.select(1),
-                calls -> calls.clientSetname("mine"),
-                calls -> calls.replicaof(REDIS.primary().host(), REDIS.primary().port()),
-                RedisAsyncCommands::replicaofNoOne);
+                calls -> calls.auth("other", "password"),
+                calls -> byName(calls, "HELLO"),
+                calls -> byName(calls, "reset"));
         for (var first : refused) {
             var both = first.andThen(calls -> calls.set("followed", "x"));
             assertThatThrownBy(() -> both.accept(cache.primary().async()))
@@ -58,6 +69,97 @@ class ConnectionIT {
         assertThatThrownBy(() -> cache.primary().connection().reactive().multi().block())
                 .hasMessageContaining("Lockstep.exclusive()");
         assertThat(cache.primary().sync().get("followed")).isNull();
+    }
+
+    @Test
+    void anyOtherRefusedCallFailsAlone() throws Exception {
+        List<Function<RedisAsyncCommands<String, String>, RedisFuture<?>>> refused = List.of(
+                calls -> calls.waitForReplication(0, 10),
+                calls -> calls.clientSetname("mine"),
+                RedisAsyncCommands::exec,
+                RedisAsyncCommands::unwatch,
+                RedisAsyncCommands::readOnly,
+                RedisAsyncCommands::quit,
+                calls -> byName(calls, "MONITOR"));
+        View<String, String> view = cache.primary();
+        long connection = view.sync().clientId();
+        for (var call : refused) {
+            List<Object> replies = view.batch(calls -> {
+                calls.set("alone", "1");
+                call.apply(calls);
+                calls.incr("alone");
+            });
+            assertThat(replies).hasSize(3).startsWith("OK").endsWith(2L);
+            assertThat(replies.get(1)).isInstanceOf(UnsupportedOperationException.class);
+
+            RedisFuture<?> failed = call.apply(view.async());
+            assertThat(view.async().incr("alone").get(20, SECONDS)).isEqualTo(3);
+            assertThatThrownBy(() -> failed.get(20, SECONDS)).hasCauseInstanceOf(UnsupportedOperationException.class);
+        }
+        try (var own = view.connection()) {
+            assertThat(own.reactive()
+                            .waitForReplication(0, 10)
+                            .onErrorResume(
+                                    UnsupportedOperationException.class,
+                                    failure -> own.reactive().incr("alone"))
+                            .block(Duration.ofSeconds(20)))
+                    .isEqualTo(4);
+        }
+        assertThatThrownBy(() -> view.sync().waitForReplication(0, 10))
+                .isInstanceOf(UnsupportedOperationException.class);
+        assertThat(view.sync().clientId()).isEqualTo(connection);
+    }
+
+    private static RedisFuture<String> byName(RedisAsyncCommands<String, String> calls, String name) {
+        ProtocolKeyword keyword = new ProtocolKeyword() {
+            @Override
+            public byte[] getBytes() {
+                return name.getBytes(StandardCharsets.US_ASCII);
+            }
+
+            @Override
+            public String toString() {
+                return name;
+            }
+        };
+        return calls.dispatch(keyword, new StatusOutput<>(StringCodec.UTF8));
+    }
+
+    @Test
+    void replicaofRunsAndTheLogNamesItsServerOnce() {
+        List<String> lines = new CopyOnWriteArrayList<>();
+        AppenderBase<ILoggingEvent> appender = new AppenderBase<>() {
+            @Override
+            protected void append(ILoggingEvent event) {
+                lines.add(event.getFormattedMessage());
+            }
+        };
+        Logger logger = (Logger) LoggerFactory.getLogger(ShardRoute.class);
+        appender.start();
+        logger.addAppender(appender);
+        try (LocalDeployment retired = LocalRedis.standalone().start();
+                LocalDeployment successor = LocalRedis.standalone().start();
+                Lockstep client = Lockstep.connect(retired.uri())) {
+            // It has no replica, so a call that waited for one would fail.
+            View<String, String> view = client.primary().writing(Durability.replicas(1));
+            assertThat(view.sync().replicaofNoOne()).isEqualTo("OK");
+            assertThat(view.batch(RedisAsyncCommands::slaveofNoOne)).containsExactly("OK");
+            assertThat(view.sync()
+                            .replicaof(
+                                    successor.primary().host(),
+                                    successor.primary().port()))
+                    .isEqualTo("OK");
+
+            LocalServer server = retired.dataNodes().get(0);
+            assertThat(server.command("INFO", "replication")).asString().contains("role:slave");
+            assertThat(lines)
+                    .filteredOn(line -> line.contains(" reached " + server.host() + ":" + server.port() + ","))
+                    .singleElement()
+                    .asString()
+                    .startsWith("REPLICAOF");
+        } finally {
+            logger.detachAppender(appender);
+        }
     }
 
     @Test

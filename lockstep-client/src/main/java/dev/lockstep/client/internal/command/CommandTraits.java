@@ -38,6 +38,10 @@ public record CommandTraits(
         SET,
         /** Executing it twice is not the same as once. */
         WRITE,
+        /** Changes the role of the server that it reaches. It is never repeated, and no replica receives it. */
+        ROLE_CHANGE,
+        /** Decides whether, in which database or as which user the later commands of its connection run. */
+        PREAMBLE,
         /** Not listed: a WRITE, unless {@code BlockingCommands} learns that it blocks. */
         UNKNOWN,
         /** Waits in the server, and blocks every later command on its connection. */
@@ -97,18 +101,18 @@ public record CommandTraits(
         add(Access.BLOCKING, false, "BLPOP BRPOP BLMOVE BLMOVEM BLMPOP BRPOPLPUSH BZPOPMIN BZPOPMAX BZMPOP");
         add(Access.MAYBE_BLOCKING_READ, false, "XREAD");
         add(Access.MAYBE_BLOCKING_WRITE, false, "XREADGROUP");
+        add(Access.ROLE_CHANGE, false, "REPLICAOF SLAVEOF");
+        String exclusive = "it needs a connection of its own: use Lockstep.exclusive()";
+        refuse(Access.PREAMBLE, exclusive, "MULTI WATCH SELECT");
+        refuse(Access.WRITE, exclusive, "EXEC DISCARD UNWATCH WAIT WAITAOF");
         refuse(
-                "it needs a connection of its own: use Lockstep.exclusive()",
-                "MULTI EXEC DISCARD WATCH UNWATCH SELECT WAIT WAITAOF");
-        refuse(
+                Access.WRITE,
                 "messages arrive on a connection of their own: use Lockstep.pubSub()",
                 "SUBSCRIBE PSUBSCRIBE SSUBSCRIBE UNSUBSCRIBE PUNSUBSCRIBE SUNSUBSCRIBE MONITOR");
-        refuse(
-                "it would change a connection that all callers share: set user, password and options when connecting",
-                "AUTH HELLO READONLY READWRITE RESET QUIT ASKING SYNC PSYNC");
-        refuse(
-                "the next call would reach another server: use Lockstep.switchover(), or a connection to that one server",
-                "REPLICAOF SLAVEOF");
+        String shared =
+                "it would change a connection that all callers share: set user, password and options when connecting";
+        refuse(Access.PREAMBLE, shared, "AUTH HELLO RESET");
+        refuse(Access.WRITE, shared, "READONLY READWRITE QUIT ASKING SYNC PSYNC");
         // Such as DEL and EVAL.
         KeySpec.listedCommands().forEach(name -> BY_NAME.putIfAbsent(name, WRITE));
         for (CommandType type : CommandType.values()) {
@@ -126,9 +130,9 @@ public record CommandTraits(
         }
     }
 
-    private static void refuse(String why, String names) {
+    private static void refuse(Access access, String why, String names) {
         for (String name : names.split(" ", -1)) {
-            BY_NAME.put(name, new CommandTraits(Access.WRITE, false, why));
+            BY_NAME.put(name, new CommandTraits(access, false, why));
         }
     }
 
@@ -168,6 +172,11 @@ public record CommandTraits(
                 || access == Access.PRIMARY_READ
                 || access == Access.SCAN
                 || access == Access.MAYBE_BLOCKING_READ;
+    }
+
+    /** Whether the command may change data, which replicas confirm and a failover can lose. What a view refuses changes none. */
+    public boolean isWrite() {
+        return !isRead() && refusal == null && access != Access.ROLE_CHANGE;
     }
 
     /** These traits for a use of the command with only one key. */

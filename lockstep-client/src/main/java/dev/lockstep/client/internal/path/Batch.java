@@ -36,10 +36,15 @@ public final class Batch {
 
     /** Encodes the command at once, while it is still in the processor's cache. */
     public void add(RedisCommand<?, ?, ?> command) {
-        CommandTraits traits = CommandPath.checkShareable(command);
+        CommandTraits traits = CommandTraits.of(command);
+        RuntimeException refusal = CommandPath.refusal(command, traits);
         Batched<?, ?, ?> call = new Batched<>(command, ended);
         open.incrementAndGet();
         all.add(call);
+        if (refusal != null) {
+            call.completeExceptionally(refusal);
+            return;
+        }
         try {
             Request request = Request.of(command);
             requests.add(request);

@@ -72,14 +72,22 @@ public final class CommandPath {
         return policy.readsReplicas() && traits.access() == CommandTraits.Access.READ;
     }
 
-    /** Throws, since a failed future would not stop the caller from sending the commands that follow a MULTI or a SELECT. */
-    public static CommandTraits checkShareable(RedisCommand<?, ?, ?> command) {
-        CommandTraits traits = CommandTraits.of(command);
-        if (traits.refusal() != null) {
-            throw new UnsupportedOperationException(
-                    command.getType() + " is not allowed on a shared view: " + traits.refusal());
+    /**
+     * The exception with which the command fails alone; null if it may share a connection.
+     *
+     * @throws UnsupportedOperationException for a command such as MULTI or SELECT. A failed future would not stop the caller from
+     *     sending the calls after it, which would then mean something else
+     */
+    public static @Nullable RuntimeException refusal(RedisCommand<?, ?, ?> command, CommandTraits traits) {
+        if (traits.refusal() == null) {
+            return null;
         }
-        return traits;
+        RuntimeException refusal = new UnsupportedOperationException(
+                command.getType() + " is not allowed on a shared view: " + traits.refusal());
+        if (traits.access() == CommandTraits.Access.PREAMBLE) {
+            throw refusal;
+        }
+        return refusal;
     }
 
     /** Submits the command, or fails it if that is not possible. */

@@ -201,7 +201,7 @@ public final class ExclusivePath implements Dispatcher {
         }
         Transaction open = begun;
         Transaction within = transactionOf(command.getType());
-        if (within != null && isWrite(call)) {
+        if (within != null && call.traits.isWrite()) {
             within.calls.add(call);
         }
         Entry entry = new Entry(call, within, command.getType() == CommandType.EXEC ? open : null);
@@ -316,7 +316,7 @@ public final class ExclusivePath implements Dispatcher {
         if (error == null) {
             wrote(entry, mark, reply);
         }
-        if (call.isDurable() && error == null && (isWrite(call) || entry.executes != null)) {
+        if (call.isDurable() && error == null && (call.traits.isWrite() || entry.executes != null)) {
             pending.remove(entry); // the write is executed, so a loss of the connection must not fail it
             shard.primary.demand();
             shard.commit.await(call, mark, reply::deliver, core.now());
@@ -329,15 +329,10 @@ public final class ExclusivePath implements Dispatcher {
         if (entry.executes != null && !reply.reply().isDiscarded()) {
             entry.executes.calls.forEach(call -> shard.losses.wrote(call, mark));
             policy.floors().wrote(entry.call.traits, entry.call.request, mark, shard.history);
-        } else if (isWrite(entry.call)) {
+        } else if (entry.call.traits.isWrite()) {
             shard.losses.wrote(entry.call, mark);
             policy.floors().wrote(entry.call.traits, entry.call.request, mark, shard.history);
         }
-    }
-
-    /** The commands that a shared view refuses change a connection and no data, so they are no writes. */
-    private static boolean isWrite(Call call) {
-        return !call.traits.isRead() && call.traits.refusal() == null;
     }
 
     private void lost() {

@@ -1,5 +1,6 @@
 package dev.lockstep.client.internal.path;
 
+import dev.lockstep.client.internal.command.CommandTraits;
 import dev.lockstep.client.internal.command.Request;
 import dev.lockstep.client.lettuce.Dispatcher;
 import io.lettuce.core.protocol.RedisCommand;
@@ -25,8 +26,8 @@ public final class ViewConnection implements Dispatcher {
 
     @Override
     public @Nullable RuntimeException refusal(RedisCommand<?, ?, ?> command) {
-        CommandPath.checkShareable(command);
-        return closed ? CallQueue.closed(command) : null;
+        RuntimeException refusal = CommandPath.refusal(command, CommandTraits.of(command));
+        return refusal == null && closed ? CallQueue.closed(command) : refusal;
     }
 
     @Override

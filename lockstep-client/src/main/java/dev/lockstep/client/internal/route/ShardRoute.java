@@ -30,9 +30,13 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** One shard as a call sees it. The route chooses a lane for the call, and notes what the reply shows before the caller gets it. Thread-safe. */
 public final class ShardRoute implements CallDestination, PrimaryLane.Owner, Replicas.Owner, TrackedLane.Owner {
+
+    private static final Logger log = LoggerFactory.getLogger(ShardRoute.class);
 
     public final ShardContext context;
     public final ShardHistory history;
@@ -47,6 +51,9 @@ public final class ShardRoute implements CallDestination, PrimaryLane.Owner, Rep
 
     private final Routes routes;
     private final Replicas replicas;
+
+    /** The servers that a REPLICAOF has reached. The log names each once. */
+    private final Set<NodeAddress> roleChanged = ConcurrentHashMap.newKeySet();
 
     ShardRoute(ShardContext context, Routes routes, Limits limits) {
         this.context = context;
@@ -154,14 +161,28 @@ public final class ShardRoute implements CallDestination, PrimaryLane.Owner, Rep
         boolean executed = attempt.error() == null;
         if (executed && call.traits.access() == CommandTraits.Access.SCAN) {
             attempt.beforeDelivery = () -> routes.scans.answered(call, attempt.link.identity.runId());
-        } else if (executed && !call.traits.isRead()) {
+        } else if (executed && call.traits.access() == CommandTraits.Access.ROLE_CHANGE) {
+            tellWhereItRan(call, attempt.link.address);
+        } else if (executed && call.traits.isWrite()) {
             losses.wrote(call, mark);
             call.policy.floors().wrote(call.traits, call.request, mark, history);
         }
-        if (executed && call.isDurable()) {
+        if (executed && call.isDurable() && call.traits.isWrite()) {
             commit.await(call, mark, attempt::deliver, context.scheduler.now());
         } else {
             attempt.deliver();
+        }
+    }
+
+    /** The caller named no server, and the reply names none. */
+    private void tellWhereItRan(Call call, NodeAddress server) {
+        if (roleChanged.add(server)) {
+            log.warn(
+                    "{} reached {}, which was the primary of shard {}. A view follows the primary, so the next call may reach another"
+                            + " server. To replace a primary, use Lockstep.switchover()",
+                    call.name(),
+                    server,
+                    name());
         }
     }
 
