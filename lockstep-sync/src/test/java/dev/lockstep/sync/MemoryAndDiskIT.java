@@ -97,6 +97,7 @@ class MemoryAndDiskIT {
             await().atMost(BOUND)
                     .until(() -> String.valueOf(source.primary().command("INFO", "replication"))
                             .contains("repl_backlog_active:0"));
+            Copies.fill(source, "more:", 2_000, 4_000); // the backlog has left room behind
             backup.once();
             assertThat(warnings).anyMatch(text -> text.contains("it would evict keys"));
         }
