@@ -1,10 +1,16 @@
 package dev.lockstep.examples;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.stream.Collectors.groupingBy;
+import static java.util.stream.Collectors.mapping;
+import static java.util.stream.Collectors.toList;
+
 import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.io.IOException;
+import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.LocalDateTime;
@@ -14,12 +20,15 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.stream.Stream;
 import java.util.zip.ZipEntry;
+import java.util.zip.ZipInputStream;
 import java.util.zip.ZipOutputStream;
 import javassist.bytecode.AccessFlag;
 import javassist.bytecode.AttributeInfo;
 import javassist.bytecode.ClassFile;
+import javassist.bytecode.FieldInfo;
 import javassist.bytecode.InnerClassesAttribute;
 
 /**
@@ -27,14 +36,18 @@ import javassist.bytecode.InnerClassesAttribute;
  * the same bytes.
  *
  * <p>A supertype that users cannot name stays in it, marked as package-private: what they can name inherits from it.
+ *
+ * <p>The jar also lists the {@linkplain #cases cases} that a {@code switch} can have, since its classes do not say what is sealed.
  */
 final class ApiStubs {
 
     private static final Set<String> ATTRIBUTES = Set.of("Exceptions", "InnerClasses", "Signature");
+    private static final String CASES = "cases.txt";
     private static final LocalDateTime NO_TIME = LocalDateTime.of(1980, 1, 1, 0, 0);
 
     private final Map<String, ClassFile> classes = new HashMap<>();
     private final Map<String, ClassFile> kept = new TreeMap<>();
+    private final Set<String> cases = new TreeSet<>();
 
     private ApiStubs(List<Path> folders) throws IOException {
         for (Path folder : folders) {
@@ -51,8 +64,44 @@ final class ApiStubs {
 
     static byte[] of(List<Path> folders) throws IOException {
         ApiStubs stubs = new ApiStubs(folders);
-        stubs.classes.values().stream().filter(stubs::canBeNamed).forEach(stubs::keep);
+        List<ClassFile> api =
+                stubs.classes.values().stream().filter(stubs::canBeNamed).toList();
+        api.forEach(type -> casesOf(type).forEach(each -> stubs.cases.add(type.getName() + " " + each)));
+        api.forEach(stubs::keep);
         return stubs.jar();
+    }
+
+    /** The constants of each enum and the permitted subtypes of each sealed type. Jars before df8f11e3 list none. */
+    static Map<String, List<String>> cases(byte[] stubs) throws IOException {
+        try (ZipInputStream jar = new ZipInputStream(new ByteArrayInputStream(stubs))) {
+            for (ZipEntry entry = jar.getNextEntry(); entry != null; entry = jar.getNextEntry()) {
+                if (entry.getName().equals(CASES)) {
+                    return new String(jar.readAllBytes(), UTF_8)
+                            .lines()
+                            .map(line -> line.split(" ", 2))
+                            .collect(groupingBy(words -> words[0], mapping(words -> words[1], toList())));
+                }
+            }
+            return Map.of();
+        }
+    }
+
+    private static Stream<String> casesOf(ClassFile type) {
+        if ((type.getAccessFlags() & AccessFlag.ENUM) != 0) {
+            return type.getFields().stream()
+                    .filter(field -> (field.getAccessFlags() & AccessFlag.ENUM) != 0)
+                    .map(FieldInfo::getName);
+        }
+        AttributeInfo permitted = type.getAttribute("PermittedSubclasses");
+        if (permitted == null) {
+            return Stream.of();
+        }
+        // Javassist leaves this attribute as bytes: a count, and a place in the constant pool for each class.
+        return ByteBuffer.wrap(permitted.get())
+                .asCharBuffer()
+                .chars()
+                .skip(1)
+                .mapToObj(type.getConstPool()::getClassInfo);
     }
 
     private boolean canBeNamed(ClassFile type) {
@@ -114,14 +163,19 @@ final class ApiStubs {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         try (ZipOutputStream jar = new ZipOutputStream(bytes)) {
             for (ClassFile type : kept.values()) {
-                ZipEntry entry = new ZipEntry(type.getName().replace('.', '/') + ".class");
-                entry.setTimeLocal(NO_TIME);
-                jar.putNextEntry(entry);
+                jar.putNextEntry(entry(type.getName().replace('.', '/') + ".class"));
                 type.compact();
                 type.write(new DataOutputStream(jar));
-                jar.closeEntry();
             }
+            jar.putNextEntry(entry(CASES));
+            jar.write(String.join("\n", cases).getBytes(UTF_8));
         }
         return bytes.toByteArray();
+    }
+
+    private static ZipEntry entry(String name) {
+        ZipEntry entry = new ZipEntry(name);
+        entry.setTimeLocal(NO_TIME);
+        return entry;
     }
 }

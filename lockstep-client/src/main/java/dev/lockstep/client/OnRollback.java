@@ -1,6 +1,10 @@
 package dev.lockstep.client;
 
-/** What a view does when a failover has taken back writes that its session had seen, so that no node can keep the promise. */
+/**
+ * What a view does when a failover has taken back writes that its session had seen, so that no node can keep the promise.
+ *
+ * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
+ */
 public enum OnRollback {
     /** Notify the {@link LockstepListener} before the next reply, and continue with the new primary's data. */
     REPORT,

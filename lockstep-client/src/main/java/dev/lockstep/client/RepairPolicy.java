@@ -1,6 +1,10 @@
 package dev.lockstep.client;
 
-/** What Lockstep does about an acknowledged write that a failover took back. */
+/**
+ * What Lockstep does about an acknowledged write that a failover took back.
+ *
+ * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
+ */
 public enum RepairPolicy {
 
     /** Report the write to the {@link LockstepListener}, in {@link LockstepStats} and in the log. */

@@ -1,6 +1,10 @@
 package dev.lockstep.drill;
 
-/** A way in which a client breaks a promise. One occurrence makes a verdict INVALID. */
+/**
+ * A way in which a client breaks a promise. One occurrence makes a verdict INVALID.
+ *
+ * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
+ */
 public enum Anomaly {
     OWN_WRITE_NOT_READ("own write not read", "A session read an older value than it had itself written."),
     READ_WENT_BACK("read went back in time", "A session read an older value than it had already read."),

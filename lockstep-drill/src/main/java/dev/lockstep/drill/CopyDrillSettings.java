@@ -37,7 +37,11 @@ public record CopyDrillSettings(
     static final int KEYWISE_RATE = 2_000;
     static final int USUAL_KEYS = 20_000;
 
-    /** A kind of deployment that is copied from or to. */
+    /**
+     * A kind of deployment that is copied from or to.
+     *
+     * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
+     */
     public enum Kind {
         /** One server, which comes back with its data when it was killed. */
         STANDALONE,
@@ -65,7 +69,11 @@ public record CopyDrillSettings(
         }
     }
 
-    /** How a source that refuses PSYNC tells which keys change. */
+    /**
+     * How a source that refuses PSYNC tells which keys change.
+     *
+     * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
+     */
     public enum Changes {
         /** By CLIENT TRACKING. */
         TRACKING,

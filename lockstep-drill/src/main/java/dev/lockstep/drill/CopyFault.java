@@ -6,7 +6,11 @@ import java.util.Locale;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/** A kind of fault in a copy drill. Its id is its name in lower case with dashes, such as {@code kill-copier}. */
+/**
+ * A kind of fault in a copy drill. Its id is its name in lower case with dashes, such as {@code kill-copier}.
+ *
+ * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
+ */
 public enum CopyFault {
     KILL_COPIER("the copier killed with SIGKILL, another one started"),
     CUT_COPIER("all connections of the copier to one side cut"),

@@ -6,7 +6,11 @@ import java.util.Locale;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/** What a drill does to the database behind its caches. */
+/**
+ * What a drill does to the database behind its caches.
+ *
+ * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
+ */
 public enum DatabaseFault {
     /** The application's connections are ended. */
     END_CONNECTIONS,

@@ -2,7 +2,11 @@ package dev.lockstep.drill;
 
 import java.util.List;
 
-/** A way in which a cache and its database disagree. One occurrence against its promise makes a verdict INVALID. */
+/**
+ * A way in which a cache and its database disagree. One occurrence against its promise makes a verdict INVALID.
+ *
+ * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
+ */
 public enum Disagreement {
     OLD_READ(
             "old reads",

@@ -29,7 +29,11 @@ public record DrillSettings(
         Load load,
         @Nullable Path serverBin) {
 
-    /** A kind of deployment that can be drilled. */
+    /**
+     * A kind of deployment that can be drilled.
+     *
+     * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
+     */
     public enum Topology {
         /** One primary, 2 replicas and 3 Sentinels. */
         SENTINEL,

@@ -6,7 +6,11 @@ import java.util.Locale;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/** A kind of fault. Its id is its name in lower case with dashes, such as {@code kill-primary}. */
+/**
+ * A kind of fault. Its id is its name in lower case with dashes, such as {@code kill-primary}.
+ *
+ * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
+ */
 public enum FaultKind {
     KILL_PRIMARY("killed, back after the failover", Target.PRIMARY, true),
     FREEZE_PRIMARY("frozen past a failover, then thawed", Target.PRIMARY, true),

@@ -10,7 +10,11 @@ import java.util.List;
  */
 public record NodeLane(String name, List<Span> spans) {
 
-    /** The role that a data node reports, or why it reports none. */
+    /**
+     * The role that a data node reports, or why it reports none.
+     *
+     * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
+     */
     public enum State {
         PRIMARY,
         /** The node still reports that it is the primary, but another node has taken over. */

@@ -9,7 +9,11 @@ import java.util.List;
  */
 public record Verdict(Kind kind, List<String> reasons) {
 
-    /** As with Jepsen, not knowing is not passing. */
+    /**
+     * As with Jepsen, not knowing is not passing.
+     *
+     * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
+     */
     public enum Kind {
         /** Every promise was kept, and the drill saw enough to say so. */
         VALID,

@@ -2,7 +2,11 @@ package dev.lockstep.readthrough;
 
 import java.util.Locale;
 
-/** How far a cache agrees with the database behind it. */
+/**
+ * How far a cache agrees with the database behind it.
+ *
+ * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
+ */
 public enum Agreement {
 
     /**

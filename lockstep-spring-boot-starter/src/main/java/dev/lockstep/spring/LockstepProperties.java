@@ -53,7 +53,11 @@ public record LockstepProperties(
         }
     }
 
-    /** Which servers answer reads. */
+    /**
+     * Which servers answer reads.
+     *
+     * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
+     */
     public enum Reads {
         /** The primary. */
         PRIMARY,
@@ -63,7 +67,11 @@ public record LockstepProperties(
         REPLICA
     }
 
-    /** How the token of what a user has seen travels. */
+    /**
+     * How the token of what a user has seen travels.
+     *
+     * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
+     */
     public enum Propagation {
         /** The token does not travel. */
         NONE,

@@ -1,6 +1,10 @@
 package dev.lockstep.sync;
 
-/** What a new copy does with the keys that the target already has. A copy that resumes knows its own keys. */
+/**
+ * What a new copy does with the keys that the target already has. A copy that resumes knows its own keys.
+ *
+ * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
+ */
 public enum Existing {
     /** Keys that the source has are replaced. The others are removed one by one after the snapshot is copied. */
     REPLACE,

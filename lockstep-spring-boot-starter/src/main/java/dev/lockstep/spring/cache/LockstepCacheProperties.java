@@ -17,7 +17,11 @@ public record LockstepCacheProperties(
         @DefaultValue Map<String, NearCache> nearCache,
         @DefaultValue Caching caching) {
 
-    /** What a cache does when Redis cannot be reached. */
+    /**
+     * What a cache does when Redis cannot be reached.
+     *
+     * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
+     */
     public enum OnFailure {
         /** Values are loaded as if they were not there. */
         LOAD,

@@ -16,7 +16,11 @@ public record LockstepDatabaseProperties(
         @DefaultValue Map<String, Named> cache,
         @DefaultValue Common database) {
 
-    /** How far a cache agrees with the database. */
+    /**
+     * How far a cache agrees with the database.
+     *
+     * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
+     */
     public enum Level {
         /** What is read after a commit is never older than it. */
         NEVER_OLDER,

@@ -37,7 +37,11 @@ public @interface WithLocalRedis {
     /** What to run. */
     Kind value() default Kind.STANDALONE;
 
-    /** What {@link WithLocalRedis} runs. */
+    /**
+     * What {@link WithLocalRedis} runs.
+     *
+     * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
+     */
     enum Kind {
         /** One server. */
         STANDALONE,
