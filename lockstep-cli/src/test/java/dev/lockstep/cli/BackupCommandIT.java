@@ -9,9 +9,11 @@ import dev.lockstep.sync.BackupState;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -52,6 +54,7 @@ class BackupCommandIT {
             Run made = Run.of("backup", "--from", from, "--dir", folder, "--once");
             assertThat(made.code()).as(made.err()).isZero();
             assertThat(made.out()).endsWith("no ACL users and no settings.\n");
+            Released.holds("backup", Run.of("backup", "--from", from, "--dir", temp + "/other", "--once", "--json"));
 
             Run status = Run.of("status", from, "--backup", folder, "--fail-on=warn");
             assertThat(status.code()).isZero();
@@ -62,6 +65,7 @@ class BackupCommandIT {
             Run deep = Run.of("verify", folder, "--deep", "--from", from, "--to", to, "--json");
             assertThat(deep.code()).as(deep.err()).isZero();
             assertThat(json(deep).at("/deep/verdict").asString()).isEqualToIgnoringCase("equal");
+            Released.holds("verify-deep", deep);
 
             assertThat(Run.of("restore", folder, "--to", to).code())
                     .as("the target has keys")
@@ -73,25 +77,49 @@ class BackupCommandIT {
             assertThat(Run.of("restore", folder, "--until", printedSeconds, "--into", temp + "/into")
                             .out())
                     .contains("(" + printedSeconds + ")");
+            Released.holds("restore", Run.of("restore", folder, "--to", to, "--existing=wipe", "--json"));
 
             Run old = Run.of("status", from, "--backup", folder, "--backup-age=1ms", "--fail-on=warn", "--json");
             assertThat(old.code()).isEqualTo(3);
             assertThat(json(old).at("/findings/0/kind").asString()).isEqualTo("backup-old");
+            Released.holds("status-backup", old);
 
             Files.delete(Path.of(folder, "shard-0/run-1/appendonlydir/appendonly.aof.1.base.rdb"));
             assertThat(Run.of("doctor", from, "--backup", folder).out())
                     .contains("WARN  no-backup", "WARN  backup-damaged", "lockstep verify " + folder);
             assertThat(Run.of("verify", folder).code()).isEqualTo(3);
+            Released.holds("verify-damaged", Run.of("verify", folder, "--json"));
 
             Path head = Files.writeString(Path.of(folder, "lockstep-backup"), "lockstep-backup 2\n");
-            JsonNode newer =
-                    json(Run.of("doctor", from, "--backup", folder, "--json")).at("/backups/0/findings/0");
+            Run doctor = Run.of("doctor", from, "--backup", folder, "--json");
+            Released.holds("doctor-backup", doctor.out(), "deployments");
+            JsonNode newer = json(doctor).at("/backups/0/findings/0");
             assertThat(newer.get("code").asString()).isEqualTo("backup-unreadable");
             assertThat(newer.get("seen").asString()).contains("format 2");
             assertThat(Run.of("backup", "--from", from, "--dir", head.toString())
                             .err())
                     .contains("is a file; expected");
         }
+    }
+
+    /** A stored backup, since it has an exact moment, and a line that is added to it makes a gap. */
+    @Test
+    void momentsAndGapsAreToldAsReleased() throws IOException {
+        Path stored = Path.of("../lockstep-sync/src/test/resources/backup-format-1");
+        Path folder = temp.resolve("backup");
+        try (Stream<Path> files = Files.walk(stored)) {
+            for (Path file : files.toList()) {
+                Files.copy(file, folder.resolve(stored.relativize(file)));
+            }
+        }
+        Released.holds(
+                "restore-into",
+                Run.of("restore", folder.toString(), "--until=marked", "--into", temp + "/into", "--json"));
+
+        long later =
+                BackupState.of(folder).latest().orElseThrow().plusSeconds(60).toEpochMilli();
+        Files.writeString(folder.resolve("moments/1"), later + " 999999\n", StandardOpenOption.APPEND);
+        Released.holds("verify-gaps", Run.of("verify", folder.toString(), "--json"));
     }
 
     @Test

@@ -42,6 +42,7 @@ class LoadCommandIT {
 
             Run salvaged = Run.of("sync", both, to, "--existing=replace", "--salvage", "--json");
             assertThat(salvaged.code()).isEqualTo(3);
+            Released.holds("sync-files", salvaged);
             assertThat(JsonMapper.shared().readTree(salvaged.out()).get("damage"))
                     .hasSize(1);
             assertThat(target.primary().command("MGET", "a", "b", "c")).isEqualTo(Arrays.asList(null, "1", "1"));

@@ -10,6 +10,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.TreeSet;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import tools.jackson.databind.JsonNode;
@@ -26,6 +27,10 @@ final class Released {
 
     /** Such as a role or a verdict: a script compares it. All else is a measurement, an address, or meant for people. */
     private static final Pattern WORD = Pattern.compile("[A-Za-z_-]+");
+
+    /** The folder of one run of a test, which says nothing to later ones. */
+    private static final Pattern TEMPORARY =
+            Pattern.compile(Pattern.quote(Path.of(System.getProperty("java.io.tmpdir")) + "/") + "[\\w-]+");
 
     private static final JsonMapper JSON =
             JsonMapper.builder().enable(SerializationFeature.INDENT_OUTPUT).build();
@@ -48,7 +53,7 @@ final class Released {
     /**
      * Fails unless the command ended with the recorded exit code, and its last line has every recorded field.
      *
-     * @param varying names of fields whose value is another one each time, or null
+     * @param varying fields whose value is another one each time, or null: {@code kind}, or {@code events.kind} for those of events
      */
     static void holds(String name, Run run, String... varying) throws IOException {
         holds(name, Map.of("exitCode", run.code(), "out", JSON.readTree(last(run.out()))), varying);
@@ -59,6 +64,32 @@ final class Released {
         holds(name, Map.of("out", JSON.readTree(out)), varying);
     }
 
+    /** Fails unless a reply to {@code /metrics} has every recorded meter, with its type and the same labels. */
+    static void hasMeters(String name, String reply) throws IOException {
+        Set<String> now = new TreeSet<>();
+        String type = "";
+        for (String line : reply.lines().toList()) {
+            if (line.startsWith("# TYPE ")) {
+                type = line.substring(line.lastIndexOf(' '));
+            } else if (line.startsWith("lockstep_")) {
+                // Only the values of phase are the same in every run.
+                now.add(line.substring(0, line.lastIndexOf(' ')).replaceAll("(?<!phase)=\"[^\"]*\"", "") + type);
+            }
+        }
+        Path recording = recording();
+        if (recording != null) {
+            Files.write(recording.resolve(name + ".txt"), now);
+        }
+        for (Path version : versions()) {
+            Path file = version.resolve(name + ".txt");
+            if (Files.exists(file)) {
+                assertThat(now)
+                        .as("What dashboards and alerts read, recorded in %s. Keep each meter with its labels", file)
+                        .containsAll(Files.readAllLines(file));
+            }
+        }
+    }
+
     private static String last(String out) {
         return out.lines().reduce("", (earlier, later) -> later);
     }
@@ -67,7 +98,9 @@ final class Released {
         JsonNode now = JSON.valueToTree(new TreeMap<>(seen));
         Path recording = recording();
         if (recording != null) {
-            Files.writeString(recording.resolve(name + ".json"), JSON.writeValueAsString(now) + "\n");
+            Files.writeString(
+                    recording.resolve(name + ".json"),
+                    TEMPORARY.matcher(JSON.writeValueAsString(now)).replaceAll("/DIR") + "\n");
         }
         for (Path version : versions()) {
             Path file = version.resolve(name + ".json");
@@ -85,7 +118,8 @@ final class Released {
     }
 
     private static void compare(String path, JsonNode then, JsonNode now, Set<String> varying, List<String> broken) {
-        boolean varies = varying.contains(path.substring(path.lastIndexOf('.') + 1));
+        boolean varies = varying.stream()
+                .anyMatch(name -> path.replaceAll("\\[\\d+]\\.", ".").endsWith("." + name));
         if (now == null) {
             broken.add(path + " is gone");
         } else if (then.isNull() || (varies && now.isNull())) {

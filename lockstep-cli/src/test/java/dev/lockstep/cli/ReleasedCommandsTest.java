@@ -14,6 +14,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.TreeSet;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -135,9 +136,11 @@ class ReleasedCommandsTest {
         for (Path version : Released.versions()) {
             try (Stream<Path> files = Files.list(version)) {
                 assertThat(files.map(file -> file.getFileName().toString())
-                                .filter(name -> name.endsWith(".json"))
-                                .filter(name ->
-                                        !tests.toString().contains("Released.holds(\"" + name.replace(".json", "\""))))
+                                .filter(name -> name.endsWith(".json") || name.endsWith("-meters.txt"))
+                                .filter(name -> !Pattern.compile(
+                                                "Released\\.\\w+\\(\\s*\"" + name.replaceFirst("\\..*", "\""))
+                                        .matcher(tests)
+                                        .find()))
                         .as("recordings of %s that no test asks for", version.getFileName())
                         .isEmpty();
             }

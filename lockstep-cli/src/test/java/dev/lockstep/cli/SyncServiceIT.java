@@ -59,11 +59,21 @@ class SyncServiceIT {
                         .contains("lockstep_verify_different 0.0");
 
                 target.primary().command("SET", "stray", "1");
-                await().atMost(BOUND)
-                        .untilAsserted(() -> assertThat(get(server, "api/v1/copy"))
-                                .contains("\"phase\":\"live\"", "\"verdict\":\"different\"", "\"example\":\"stray\"")
-                                .doesNotContain("s3cret"));
-                assertThat(get(server, "metrics")).contains("lockstep_verify_different 1.0");
+                await().atMost(BOUND).untilAsserted(() -> {
+                    String copy = get(server, "api/v1/copy");
+                    assertThat(copy)
+                            .contains("\"phase\":\"live\"", "\"verdict\":\"different\"", "\"example\":\"stray\"")
+                            .doesNotContain("s3cret");
+                    Released.holds(
+                            "sync-copy",
+                            copy.substring("200 ".length()),
+                            "keysPerSecond",
+                            "commandsPerSecond",
+                            "secondsLeft");
+                });
+                String metrics = get(server, "metrics");
+                assertThat(metrics).contains("lockstep_verify_different 1.0");
+                Released.hasMeters("sync-meters", metrics.substring("200 ".length()));
 
                 assertThat(child.end("TERM")).isZero();
                 assertThat(child.line()).isNull();
