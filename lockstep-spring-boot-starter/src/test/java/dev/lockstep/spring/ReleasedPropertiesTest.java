@@ -9,8 +9,6 @@ import java.lang.reflect.Constructor;
 import java.lang.reflect.Parameter;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.Type;
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -24,12 +22,10 @@ import org.springframework.boot.context.properties.bind.DataObjectPropertyName;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 
 /**
- * Whether each released property keeps its name, its values and its default. With {@code -Dlockstep.release=0.2.0} the present
- * ones are recorded as those of 0.2.0. It reads the records, since Spring Boot's metadata leaves out the properties inside a map.
+ * Whether each released property keeps its name, its values and its default. It reads the records, since Spring Boot's metadata
+ * leaves out the properties inside a map.
  */
 class ReleasedPropertiesTest {
-
-    private static final Path RELEASED = Path.of("src/test/resources/released");
 
     private final Set<String> today = new TreeSet<>();
 
@@ -39,17 +35,8 @@ class ReleasedPropertiesTest {
                 List.of(LockstepProperties.class, LockstepCacheProperties.class, LockstepDatabaseProperties.class)) {
             describe(root.getAnnotation(ConfigurationProperties.class).value(), root);
         }
-        String present = System.getProperty("lockstep.release", "");
-        if (!present.isEmpty()) {
-            Files.write(RELEASED.resolve(present + ".txt"), today);
-        }
-        try (Stream<Path> releases = Files.list(RELEASED)) {
-            for (Path release : releases.toList()) {
-                assertThat(Files.readAllLines(release).stream().filter(line -> !today.contains(line)))
-                        .as("What applications configure, recorded in %s. Keep each property and its default", release)
-                        .isEmpty();
-            }
-        }
+        Released.holds(
+                "properties", today, "What applications configure, recorded in %s. Keep each property and its default");
     }
 
     private void describe(String name, Type type) {

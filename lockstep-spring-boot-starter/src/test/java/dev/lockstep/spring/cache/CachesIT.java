@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.spring.Applications;
+import dev.lockstep.spring.Released;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import io.micrometer.core.instrument.simple.SimpleMeterRegistry;
 import java.time.Duration;
@@ -200,6 +201,7 @@ class CachesIT {
                 assertThat(products.price("apple")).isEqualTo("changed " + i);
             }
             assertThat(nearHits(meters)).isPositive();
+            Released.hasMeters("cache-meters", application);
         });
     }
 

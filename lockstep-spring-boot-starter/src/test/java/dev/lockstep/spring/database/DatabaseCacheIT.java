@@ -9,6 +9,8 @@ import com.zaxxer.hikari.HikariDataSource;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.readthrough.ReadThrough;
+import dev.lockstep.spring.Released;
+import java.io.IOException;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -124,6 +126,11 @@ class DatabaseCacheIT {
                         shop.getBean(CacheManager.class).getCache("prices").getNativeCache())
                 .stats()
                 .changes();
+    }
+
+    @Test
+    void itsMetersAreAsReleased() throws IOException {
+        Released.hasMeters("database-meters", shop);
     }
 
     @Test
