@@ -4,6 +4,9 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.lockstep.topology.Position;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
@@ -23,6 +26,19 @@ class SessionTokenTest {
 
         assertThat(SessionToken.parse(token.toString())).isEqualTo(token).hasSameHashCodeAs(token);
         assertThat(token.toString()).matches("[-A-Za-z0-9_.%+*~]+");
+    }
+
+    @Test
+    void aStoredTokenIsReadWhole() throws IOException {
+        String stored = Files.readString(Path.of("src/test/resources/stored/df8f11e3/token.txt"))
+                .strip();
+
+        assertThat(SessionToken.parse(stored).seen())
+                .isEqualTo(Map.of(
+                        "my~master /ü",
+                        new Position(HISTORY, 123_456_789_012L),
+                        "10.0.0.1:6379",
+                        new Position(HISTORY, 0)));
     }
 
     @Test

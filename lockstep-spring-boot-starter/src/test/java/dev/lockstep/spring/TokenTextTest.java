@@ -5,6 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.lockstep.client.SessionToken;
 import dev.lockstep.topology.Position;
+import java.io.IOException;
+import java.net.HttpCookie;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -41,6 +45,22 @@ class TokenTextTest {
         String text = write(null, cluster(2, 3));
         assertThatThrownBy(() -> SessionToken.parse(text)).isInstanceOf(IllegalArgumentException.class);
         assertThat(TokenText.read(text)).containsExactly(cluster(2, 3));
+    }
+
+    /** The first has format 1. The others have format 2, with a main part and without. */
+    @Test
+    void storedCookiesAreReadWhole() throws IOException {
+        List<HttpCookie> cookies =
+                Files.readAllLines(Path.of("src/test/resources/stored/df8f11e3/cookies.txt")).stream()
+                        .map(header -> HttpCookie.parse(header).get(0))
+                        .toList();
+
+        assertThat(cookies).extracting(HttpCookie::getName).containsOnly(RequestSession.COOKIE);
+        assertThat(cookies.stream().map(cookie -> TokenText.read(cookie.getValue())))
+                .containsExactly(
+                        List.of(new TokenPart(TokenPart.UNNAMED, cluster(1, 2).positions())),
+                        List.of(cluster(2, 2), cluster(3, 0), cluster(1, 2)),
+                        List.of(cluster(2, 2)));
     }
 
     @Test

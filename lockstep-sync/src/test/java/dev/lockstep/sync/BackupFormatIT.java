@@ -64,6 +64,25 @@ class BackupFormatIT {
         }
     }
 
+    @Test
+    void aPackedOneIsRestored() throws InterruptedException {
+        Path packed = Path.of("src/test/resources/stored/df8f11e3/backup");
+        assertThat(FileCheck.of(packed, LoadListener.NONE).verdict()).isEqualTo(FileCheck.Verdict.SOUND);
+        try (LocalDeployment target = LocalRedis.standalone().start()) {
+            Deployment uri = Deployment.parse(Copies.slow(target.uri()));
+            Restore.named(packed, "marked").to(uri).run();
+            assertThat(target.primary().command("LRANGE", "list", "0", "-1"))
+                    .isEqualTo(List.of("in the snapshot", "before the moment"));
+
+            Restore.latest(packed)
+                    .to(uri)
+                    .with(settings -> settings.existing(Existing.WIPE))
+                    .run();
+            assertThat(target.primary().command("LINDEX", "list", "2")).isEqualTo("after it");
+            assertThat(target.primary().command("GET", "key")).isEqualTo("value");
+        }
+    }
+
     @ParameterizedTest
     @CsvSource({"1.base.rdb, snapshot, checksum", "1.incr.aof, moment, SHA-256"})
     void aChangedValueIsFound(String name, String word, String finding) throws Exception {
