@@ -301,6 +301,7 @@ final class DatabaseGate implements Gate, AutoCloseable {
 
     /** Empty if a transaction holds the row. */
     private Optional<KnownGate> tryUpdate(Connection own, Function<KnownGate, GateState> decision) throws SQLException {
+        table.lookForAlive(own);
         while (true) {
             GateRow row = read(own);
             KnownGate known = row.counts() ? belief : null;

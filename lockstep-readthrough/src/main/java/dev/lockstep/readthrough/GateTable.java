@@ -19,6 +19,9 @@ import org.jspecify.annotations.Nullable;
  * <p>PostgreSQL recovers from the crash of one of its processes without a new start, and H2 has no server. There the row also needs one
  * in {@code lockstep_alive}, a table that does not survive a crash. That row is written after the gate, and names the gate's version: a
  * process that still reads the version before would trust it otherwise.
+ *
+ * <p>MySQL needs no such table. But users of the first release empty it to reset the cache, so while it exists the gate needs a row
+ * there, too.
  */
 final class GateTable {
 
@@ -32,8 +35,14 @@ final class GateTable {
 
     private final Database database;
     private final String read;
+    private final String readWithAlive;
     private final String now;
+    private final Warnings warnings = new Warnings();
     private volatile @Nullable Run run;
+    /** Whether the gate needs a row in {@code lockstep_alive}. */
+    private volatile boolean needsAlive;
+    /** The session in which MySQL has refused a statement on that table. */
+    private volatile @Nullable Run refusedAlive;
 
     GateTable(Database database) {
         this.database = database;
@@ -42,11 +51,32 @@ final class GateTable {
             case MYSQL, MARIADB -> "utc_timestamp(6)"; // whatever the connection's time zone is
             case H2 -> "current_timestamp";
         };
-        read = "select version, state, " + database.onlyReads() + ", " + database.server() + ", "
-                + (database.isMysql()
-                        ? "@@pseudo_thread_id, true"
-                        : "0, exists (select 1 from lockstep_alive where server in (1, 2) and since <= version)")
-                + " from lockstep_gate where id = 1";
+        String columns = "select version, state, " + database.onlyReads() + ", " + database.server() + ", "
+                + (database.isMysql() ? "@@pseudo_thread_id, " : "0, ");
+        String from = " from lockstep_gate where id = 1";
+        read = columns + "true" + from;
+        readWithAlive = columns + "exists (select 1 from lockstep_alive where "
+                + (database.isMysql() ? "" : "server in (1, 2) and ") + "since <= version)" + from;
+        needsAlive = !database.isMysql();
+    }
+
+    /** Finds out whether MySQL has the table {@code lockstep_alive}: a restore may bring it back at any time. */
+    void lookForAlive(Connection own) throws SQLException {
+        if (database.isMysql() && !needsAlive && (refusedAlive == null || !refusedAlive.equals(run))) {
+            needsAlive = !engineOfAlive(own).isEmpty();
+        }
+    }
+
+    /** The table may be dropped or locked away while processes run, and the cache works without it. */
+    private void doWithoutAlive(SQLException refusal) {
+        needsAlive = false;
+        if (!(SqlErrors.explained(database, refusal) instanceof DatabaseException known && known.isTableMissing())) {
+            refusedAlive = run;
+            warnings.once(
+                    "Emptying the table lockstep_alive does not reset the cache, since the database refuses its use: {} Drop"
+                            + " that table, and reset the cache by: update lockstep_gate set state = '', version = version + 1",
+                    SqlErrors.said(refusal));
+        }
     }
 
     /** The state in the text of the row. */
@@ -62,7 +92,20 @@ final class GateTable {
     /** @param own a connection in autocommit, apart from the application's transactions */
     GateRow read(Connection own) throws SQLException {
         IsolationChecks.mustBeInAutocommit(own);
-        try (PreparedStatement statement = own.prepareStatement(read);
+        try {
+            return read(own, needsAlive ? readWithAlive : read);
+        } catch (DatabaseException e) {
+            if (!database.isMysql() || !needsAlive) {
+                throw e;
+            }
+            GateRow row = read(own, read); // fails as well unless that table was the reason
+            doWithoutAlive(e);
+            return row;
+        }
+    }
+
+    private GateRow read(Connection own, String query) throws SQLException {
+        try (PreparedStatement statement = own.prepareStatement(query);
                 ResultSet row = statement.executeQuery()) {
             if (!row.next()) {
                 throw SqlErrors.rowsMissing(
@@ -112,7 +155,7 @@ final class GateTable {
     boolean hidesFirstRelease(Connection own) throws SQLException {
         return database.isMysql()
                 && !engineOfAlive(own).isEmpty()
-                && Sql.is(own, "exists (select 1 from lockstep_alive)");
+                && Sql.is(own, "exists (select 1 from lockstep_alive where server >= 0)");
     }
 
     private static String engineOfAlive(Connection own) throws SQLException {
@@ -131,7 +174,7 @@ final class GateTable {
         }
     }
 
-    /** How the first release notices a crash of MySQL. Never write that table: a replica that has lost the row stops. */
+    /** How the first release notices a crash of MySQL. */
     private static boolean isAliveInMemory(Connection own, long version) throws SQLException {
         return engineOfAlive(own).equals("MEMORY")
                 && Sql.is(
@@ -172,6 +215,8 @@ final class GateTable {
             if (changed && !seen.counts() && !database.isMysql()) {
                 // The first release accepts only 1. It renews the gate when it finds 2, and so shows that it is there.
                 revive(own, state.contains(Lease.NO_FIRST_RELEASE.text()) ? 2 : 1, seen.version() + 1);
+            } else if (changed && !seen.counts() && needsAlive) {
+                addAlive(own, state, seen.version() + 1);
             }
             return changed;
         } catch (SQLException e) {
@@ -186,6 +231,23 @@ final class GateTable {
             change.setString(1, state + MARK + Objects.requireNonNull(run).mark + ":0");
             change.setLong(2, version);
             return change.executeUpdate() > 0;
+        }
+    }
+
+    /**
+     * Gives MySQL's table a row whose loss shows the next reset. The row has an id of its own and is never changed, since a replica
+     * stops at a row that it has already, or has lost in a restart. It names no server, so the first release still renews the gate.
+     */
+    private void addAlive(Connection own, String state, long since) {
+        try (PreparedStatement add =
+                own.prepareStatement("insert into lockstep_alive (id, server, since) values (?, -1, ?)")) {
+            if (!Sql.is(own, "exists (select 1 from lockstep_alive where since <= " + since + ")")) {
+                add.setInt(1, state.hashCode() | Integer.MIN_VALUE); // a renewed state has random numbers
+                add.setLong(2, since);
+                add.executeUpdate();
+            }
+        } catch (SQLException e) {
+            doWithoutAlive(e);
         }
     }
 

@@ -1,18 +1,22 @@
 package dev.lockstep.readthrough;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assumptions.assumeThat;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
 import java.io.InputStream;
 import java.math.BigDecimal;
 import java.nio.charset.StandardCharsets;
+import java.sql.Connection;
+import java.time.Duration;
 import java.util.stream.IntStream;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.MethodSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** What the first release has stored goes on, and that release can read what is stored today. */
 @Tag("long")
@@ -34,6 +38,85 @@ class UpgradeIT {
     void releasedMigrationsNeverChange() throws IOException {
         assertThat(Digest.of(file("h2.sql") + file("mysql.sql") + file("postgresql.sql")))
                 .isEqualTo("02108928712fd0b72e562a85");
+    }
+
+    private static TestDatabase withItsTables() throws IOException {
+        TestDatabase database = Pod.withProducts(TestDatabase.onServer());
+        if (database.kind.isMysql()) {
+            database.run(TestDatabase.statements(file("mysql.sql")).toArray(String[]::new));
+        }
+        return database;
+    }
+
+    private static void resetAndAwait(TestDatabase database, ReadThrough<Integer, Integer> prices, int price) {
+        database.run("update product set price = " + price, "delete from lockstep_alive");
+        await().atMost(Duration.ofSeconds(30)).until(() -> prices.get(1) == price);
+        Pod.awaitHit(prices, 1, price);
+    }
+
+    @Test
+    void itsResetWorksEachTimeAndWhileNoProcessRuns() throws Exception {
+        TestDatabase database = withItsTables();
+        try (CachedDatabase shop = pod.beside(database)) {
+            var prices = shop.cache("prices", ReadThroughIT::price, Pod.NUMBERS);
+            Pod.awaitHit(prices, 1, 10);
+            resetAndAwait(database, prices, 11);
+            resetAndAwait(database, prices, 12);
+        }
+
+        database.run("update product set price = 13", "delete from lockstep_alive");
+
+        Pod.awaitHit(pod.prices(database, "prices"), 1, 13);
+    }
+
+    @Test
+    void itsTableMayGoAndComeBackWhileProcessesRun() throws Exception {
+        assumeThat(TestDatabase.program()).as("MariaDB or MySQL").isNotEmpty();
+        TestDatabase database = withItsTables();
+        var prices = pod.prices(database, "prices");
+        Pod.awaitHit(prices, 2, 20);
+        Connection writer = pod.transaction(database);
+        assertThat(Sql.is(writer, "exists (select 1 from lockstep_alive where server = @@server_id)"))
+                .as("a row by which the first release would go on unnoticed")
+                .isFalse();
+        writer.rollback();
+        String version = Sql.text(pod.add(database.open()), "select version from lockstep_gate");
+
+        database.run("drop table lockstep_alive");
+
+        Pod.commit(writer, prices, 1, 11);
+        Pod.awaitHit(prices, 1, 11);
+        assertThat(Sql.text(pod.add(database.open()), "select version from lockstep_gate"))
+                .as("the cache was not emptied")
+                .isEqualTo(version);
+
+        database.run(TestDatabase.statements(file("mysql.sql")).toArray(String[]::new)); // as a restore does
+        resetAndAwait(database, prices, 12);
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"select", "insert"})
+    void aUserNeedsNoRightOnItsTable(String onlyRight) throws Exception {
+        assumeThat(TestDatabase.program()).as("MariaDB or MySQL").isNotEmpty();
+        TestDatabase database = withItsTables();
+        String user = "may_" + onlyRight;
+        String to = " to " + user + "@localhost";
+        database.run(
+                "create user " + user + "@localhost",
+                "grant select on product" + to,
+                "grant select, update on lockstep_gate" + to,
+                "grant select, update on lockstep_lock" + to,
+                "grant " + onlyRight + " on lockstep_alive" + to);
+        try (CachedDatabase before = pod.beside(database)) {
+            before.cache("prices", Pod.NUMBERS);
+        }
+        database.run("delete from lockstep_alive");
+
+        var prices = pod.add(CachedDatabase.of(pod.redis, Pod.source(() -> database.openAs(user))))
+                .cache("prices", ReadThroughIT::price, Pod.NUMBERS);
+
+        Pod.awaitHit(prices, 1, 10);
+        assertThat(pod.log).anyMatch(line -> line.startsWith("Emptying the table") && line.contains(user));
     }
 
     @ParameterizedTest
