@@ -7,7 +7,6 @@ import java.sql.ResultSet;
 import java.sql.SQLException;
 import java.sql.Statement;
 import java.util.BitSet;
-import java.util.Objects;
 import java.util.stream.Collectors;
 import java.util.zip.CRC32;
 import org.jspecify.annotations.Nullable;
@@ -40,19 +39,13 @@ final class Locks {
      *
      * @param server where it has them, as {@link Database#server} names it
      * @param hasWrittenNothing false also if the database cannot tell
-     * @param answer to the writer's own question
      */
-    record Held(
-            String server,
-            boolean hasWrittenNothing,
-            @Nullable String answer) {}
+    record Held(String server, boolean hasWrittenNothing) {}
 
     private final Database database;
     private final String table;
     private final String hold;
     private final String ask;
-    /** Whether the pool lets two statements pass in one text. */
-    private volatile boolean together = true;
 
     /** @param schema of the table of locks; empty for the default schema of each connection */
     Locks(Database database, String schema) {
@@ -61,7 +54,7 @@ final class Locks {
         String onlyReads = database.onlyReads();
         String where = "select " + onlyReads + ", " + database.server();
         hold = switch (database) {
-            case POSTGRESQL -> "select " + onlyReads;
+            case POSTGRESQL -> where;
             // Without the hint they scan the table, and lock all of it, once they think that cheaper.
             case MYSQL, MARIADB ->
                 where + " from " + table + " force index (primary) where id in (:ids) lock in share mode";
@@ -95,58 +88,28 @@ final class Locks {
 
     /** For a writer: holds these locks, at least one, until the transaction of this connection has ended. One round trip. */
     Held hold(Connection transaction, BitSet locks) throws SQLException {
-        return hold(transaction, locks, database.server() + ", null");
-    }
-
-    /** @param question the end of a select that PostgreSQL runs after it has taken the locks: the server, and the answer. Others ignore it */
-    Held hold(Connection transaction, BitSet locks, String question) throws SQLException {
         IsolationChecks.mustBeInTransaction(transaction);
         try {
-            return database == Database.POSTGRESQL
-                    ? holdAdvisory(transaction, locks, question)
-                    : holdRows(transaction, locks);
+            return database == Database.POSTGRESQL ? holdAdvisory(transaction, locks) : holdRows(transaction, locks);
         } catch (SQLException e) {
             throw SqlErrors.explained(database, e);
         }
     }
 
-    private Held holdAdvisory(Connection transaction, BitSet locks, String question) throws SQLException {
+    private Held holdAdvisory(Connection transaction, BitSet locks) throws SQLException {
         boolean one = locks.cardinality() == 1; // the server plans a statement with an array each time
         String take = one
-                ? "select pg_advisory_xact_lock_shared(" + FAMILY + ", ?)"
-                : "select count(pg_advisory_xact_lock_shared(" + FAMILY + ", id)) from unnest(cast(? as int[])) id";
-        // A second statement, since each one sees what was committed when it began.
-        String then = hold + ", " + database.hasWrittenNothing(transaction.getMetaData()) + ", " + question;
-        boolean both = together;
-        try (PreparedStatement statement = transaction.prepareStatement(both ? take + "; " + then : take)) {
+                ? "pg_advisory_xact_lock_shared(" + FAMILY + ", ?)"
+                : "count(pg_advisory_xact_lock_shared(" + FAMILY + ", id)) from unnest(cast(? as int[])) id";
+        try (PreparedStatement statement = transaction.prepareStatement(
+                hold + ", " + database.hasWrittenNothing(transaction.getMetaData()) + ", " + take)) {
             statement.setObject(1, one ? locks.nextSetBit(0) : "{" + ids(locks) + "}");
-            statement.execute();
-            if (both) {
-                return held(Objects.requireNonNull(next(statement)));
-            }
-        } catch (SQLException e) {
-            if (!both || e.getSQLState() != null) {
-                throw e;
-            }
-            together = false; // a refusal without a state comes from a filter of the pool
-            try {
-                return holdAdvisory(transaction, locks, question);
-            } catch (SQLException again) {
-                together = true;
-                throw again;
+            try (ResultSet row = statement.executeQuery()) {
+                row.next();
+                mustAcceptWrites(row);
+                return new Held(row.getString(2), row.getBoolean(3));
             }
         }
-        try (PreparedStatement statement = transaction.prepareStatement(then)) {
-            return held(statement.executeQuery());
-        }
-    }
-
-    private static Held held(ResultSet row) throws SQLException {
-        if (!row.next()) {
-            return new Held("", false, null); // the gate has no row, which its next reader explains
-        }
-        mustAcceptWrites(row);
-        return new Held(row.getString(3), row.getBoolean(2), row.getString(4));
     }
 
     private Held holdRows(Connection transaction, BitSet locks) throws SQLException {
@@ -161,7 +124,7 @@ final class Locks {
             if (missing > 0) {
                 throw incomplete(missing + " of the " + locks.cardinality() + " rows asked for");
             }
-            return new Held(server, false, null);
+            return new Held(server, false);
         }
     }
 

@@ -32,11 +32,6 @@ final class Sql {
         return Objects.requireNonNullElse(connection.getMetaData().getConnection(), connection);
     }
 
-    /** The driver's connection, which stays the same when a pool hands it out again. */
-    static Connection physical(Connection connection) throws SQLException {
-        return borrowed(connection).unwrap(Connection.class);
-    }
-
     /** A map that forgets a connection when its pool does. */
     static <V> Map<Connection, V> byConnection() {
         return Collections.synchronizedMap(new WeakHashMap<>());

@@ -64,19 +64,17 @@ final class Writer {
         List<Cell> deleted = changed.values().stream().flatMap(List::stream).toList();
         Map<Integer, List<String>> keysBySlot =
                 deleted.stream().collect(groupingBy(Cell::slot, mapping(Cell::key, toList())));
-        KnownGate withLocks = null;
         long until = clock.getAsLong() + patience;
         Writing writing = Writing.of(keysBySlot.keySet());
         while (writing.next() != Writing.Step.COMMIT) {
             switch (writing.next()) {
                 case LOCK -> {
-                    withLocks = transactions.hold(transaction, changed, this::warnOfNoWrite);
+                    transactions.hold(transaction, changed, this::warnOfNoWrite);
                     writing = writing.after();
                 }
                 case DELETE -> {
                     Map<Integer, CompletionStage<String>> sent = delete(writing, keysBySlot);
-                    KnownGate belief = withLocks == null ? transactions.read(transaction) : withLocks;
-                    withLocks = null;
+                    KnownGate belief = transactions.read(transaction);
                     writing = writing.after(histories(sent, until), belief, clock.getAsLong() - until < 0);
                     if (writing.next() == Writing.Step.DELETE) {
                         gate.notice();

@@ -2,6 +2,7 @@ package dev.lockstep.readthrough;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assumptions.assumeThat;
 import static org.awaitility.Awaitility.await;
 
 import com.zaxxer.hikari.HikariDataSource;
@@ -188,6 +189,26 @@ class ReadThroughIT {
             }
             assertThat(prices.stats().loads()).isEqualTo(1);
         });
+    }
+
+    @Test
+    void aWriterMayTakeARoleThatCannotReadTheGate() throws Exception {
+        assumeThat(TestDatabase.program()).as("PostgreSQL").isEmpty();
+        TestDatabase database = Pod.withProducts(TestDatabase.onServer());
+        try (HikariDataSource pool = database.pool(2);
+                CachedDatabase shop = CachedDatabase.of(redis, pool);
+                Connection writer = database.open()) {
+            var prices = shop.cache("tenants", ReadThroughIT::price, Pod.NUMBERS);
+            Pod.commit(writer, prices, 1, 12);
+            database.run("create role tenant", "grant select, update on product to tenant");
+
+            for (int price = 13; price < 15; price++) {
+                Pod.awaitHit(prices, 1, price - 1);
+                writer.createStatement().execute("set local role tenant");
+                Pod.commit(writer, prices, 1, price);
+                assertThat(prices.get(1)).isEqualTo(price);
+            }
+        }
     }
 
     @Test

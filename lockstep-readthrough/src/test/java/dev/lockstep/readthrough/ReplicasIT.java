@@ -76,14 +76,20 @@ class ReplicasIT {
     void behindPgpoolThePrimaryAnswersTheLoads(String eachStatement) throws Exception {
         String program = System.getProperty("lockstep.pgpool-bin", "");
         assumeThat(program).as("Pgpool-II").isNotEmpty();
-        TestDatabase database = shop(pod.add(DatabasePair.behindPgpool(
+        DatabasePair pair = pod.add(DatabasePair.behindPgpool(
                 Path.of(program),
                 "statement_level_load_balance = " + eachStatement,
-                "backend_weight0 = " + (eachStatement.equals("on") ? 1 : 0))));
+                "backend_weight0 = " + (eachStatement.equals("on") ? 1 : 0)));
+        TestDatabase.runAt(pair.primary().url("postgres"), "create role tenant role " + DatabasePair.USER);
+        TestDatabase database = shop(pair);
+        pair.run("grant select, update on product to tenant");
         var prices = pod.prices(database, "prices");
         Connection writer = pod.transaction(database);
 
         for (int price = 11; price < 30; price++) {
+            if (price > 26) {
+                writer.createStatement().execute("set local role tenant");
+            }
             Pod.commit(writer, prices, 1, price);
             Pod.awaitHit(prices, 1, price);
         }
@@ -113,10 +119,11 @@ class ReplicasIT {
         assumeThat(TestDatabase.program()).as("MariaDB or MySQL").isNotEmpty();
         DatabasePair pair = pair("--binlog-format=ROW");
         TestDatabase database = shop(pair);
-        // As the first release left it on a former primary.
+        // As the first release left it on a former primary. The row does not speak for this gate, so the cache adds its
+        // own.
         database.run(
                 "create table if not exists lockstep_alive (id int primary key, server bigint not null, since bigint not null) engine = memory",
-                "insert into lockstep_alive values (1, 4711, 0)");
+                "insert into lockstep_alive values (1, 4711, 1000)");
         pair.awaitReplica();
         pair.replica().stop();
         pair.replica().start();

@@ -9,6 +9,7 @@ import java.lang.reflect.Proxy;
 import java.sql.Connection;
 import java.sql.ResultSet;
 import java.sql.SQLException;
+import java.sql.SQLTransientException;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
@@ -53,6 +54,15 @@ class WritersIT {
         try {
             await().atMost(Duration.ofSeconds(20)).untilAsserted(() -> Pod.commit(writer, prices, 1, 11));
             assertThat(prices.get(1)).isEqualTo(11);
+            if (database.kind == Database.POSTGRESQL) {
+                String role = "guest" + isolation;
+                database.run("create role " + role);
+                writer.createStatement().execute("set local role " + role);
+                assertThatThrownBy(() -> prices.changing(writer, 1))
+                        .as("a role that cannot read the gate is told to try again")
+                        .isInstanceOf(SQLTransientException.class);
+                writer.rollback();
+            }
         } finally {
             exhausted.set(false);
         }
