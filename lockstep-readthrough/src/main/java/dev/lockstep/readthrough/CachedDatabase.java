@@ -131,7 +131,7 @@ public final class CachedDatabase implements AutoCloseable {
         Gate gate = gate(guard, cells, entries);
         Warnings warnings = new Warnings();
         Refreshes<K, V> refreshes = new Refreshes<>(cells, spec, gate, entries, loads, sources, refreshers);
-        NearValues<K, V> near = near(cells, spec, gate, refreshes, guard);
+        NearValues<K, V> near = near(cells, spec, gate, refreshes, entries, guard);
         Reads<K, V> reads = new Reads<>(cells, spec, gate, entries, loads, sources, warnings, (key, payload) -> {
             refreshes.shown(key, Payload.dueAt(payload));
             if (near != null) {
@@ -187,7 +187,12 @@ public final class CachedDatabase implements AutoCloseable {
     }
 
     private synchronized <K, V> @Nullable NearValues<K, V> near(
-            Cells cells, CacheSpec<V> spec, Gate gate, Refreshes<K, V> refreshes, @Nullable DatabaseGate guard)
+            Cells cells,
+            CacheSpec<V> spec,
+            Gate gate,
+            Refreshes<K, V> refreshes,
+            RedisEntries entries,
+            @Nullable DatabaseGate guard)
             throws SQLException {
         CacheSpec.NearSpec wanted = spec.near();
         if (guard != null) {
@@ -199,8 +204,13 @@ public final class CachedDatabase implements AutoCloseable {
         if (wanted == null) {
             return null;
         }
-        NearValues<K, V> near =
-                new NearValues<>(cells, spec, gate, refreshes, redis.primary().within(READ_PATIENCE));
+        NearValues<K, V> near = new NearValues<>(
+                cells,
+                spec,
+                gate,
+                refreshes,
+                new Tripwires(cells, spec, entries),
+                redis.primary().within(READ_PATIENCE));
         nears.add(near);
         return near;
     }

@@ -43,15 +43,19 @@ final class Cells {
         return Cell.of(prefix + key.name());
     }
 
+    /** The Redis key that the first release uses. */
+    Cell plain(Object key) {
+        return Cell.of(prefix + key);
+    }
+
     /** What a writer deletes: the Redis keys of today, and those that readers of the first release use. */
     List<Cell> ofAll(Collection<?> keys) {
         List<Cell> cells = new ArrayList<>(keys.size());
         for (Object key : keys) {
             KeyText text = KeyText.of(key);
             cells.add(at(text));
-            String plain = key.toString();
-            if (!plain.equals(text.name())) {
-                cells.add(Cell.of(prefix + plain));
+            if (!key.toString().equals(text.name())) {
+                cells.add(plain(key));
             }
         }
         return cells;

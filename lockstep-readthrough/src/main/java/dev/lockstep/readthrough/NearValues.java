@@ -32,16 +32,24 @@ final class NearValues<K, V> implements AutoCloseable {
     private final CacheSpec<V> spec;
     private final Gate gate;
     private final Refreshes<K, V> refreshes;
+    private final Tripwires tripwires;
     private final long leaseNanos;
     private final NearCache<String, NearEntry<V>> kept;
     final LongAdder hits = new LongAdder();
 
     /** @param view of the servers where the values are */
-    NearValues(Cells cells, CacheSpec<V> spec, Gate gate, Refreshes<K, V> refreshes, View<?, ?> view) {
+    NearValues(
+            Cells cells,
+            CacheSpec<V> spec,
+            Gate gate,
+            Refreshes<K, V> refreshes,
+            Tripwires tripwires,
+            View<?, ?> view) {
         this.cells = cells;
         this.spec = spec;
         this.gate = gate;
         this.refreshes = refreshes;
+        this.tripwires = tripwires;
         CacheSpec.NearSpec near = Objects.requireNonNull(spec.near());
         leaseNanos = near.lease().toNanos();
         // Any consistency: the lease bounds what is kept, and replies that are not kept are not used.
@@ -59,6 +67,10 @@ final class NearValues<K, V> implements AutoCloseable {
         }
         KeyText keyText = KeyText.of(key);
         if (keyText.renamed() && !state.allowsRenamedKeys()) {
+            return null;
+        }
+        String wire = tripwires.of(key, keyText);
+        if (wire != null && !Tripwires.TEXT.equals(seen(kept.kept(wire)).text())) {
             return null;
         }
         Cell cell = cells.at(keyText);
@@ -115,9 +127,14 @@ final class NearValues<K, V> implements AutoCloseable {
 
     /** Fetches a value that was found in Redis, so that the next reader may find it here. */
     void keep(K key) {
-        Cell cell = cells.of(key);
+        KeyText text = KeyText.of(key);
+        Cell cell = cells.at(text);
         kept.getAsync(cell.key());
         kept.getAsync(cells.nameOf(cell).key());
+        String wire = tripwires.of(key, text);
+        if (wire != null) {
+            kept.getAsync(wire);
+        }
     }
 
     /** Drops keys that this process has just deleted in Redis, without waiting for the invalidation. */

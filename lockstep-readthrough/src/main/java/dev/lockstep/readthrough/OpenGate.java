@@ -13,6 +13,7 @@ enum OpenGate implements Gate {
     /** Stands for every history. */
     static final String ANY_HISTORY = "any";
 
+    /** Allows renamed keys, since {@link Tripwires} guard them. */
     private static final GateState STATE =
             new GateState(List.of(new GateState.Statement(0, "soon", ANY_HISTORY)), List.of(Lease.NO_FIRST_RELEASE));
 

@@ -44,6 +44,7 @@ final class Reads<K, V> {
     final LongAdder waits = new LongAdder();
 
     private final OwnClaims claims;
+    private final Tripwires tripwires;
     private final ReadCosts costs;
     private final Warnings warnings;
 
@@ -53,6 +54,7 @@ final class Reads<K, V> {
         final long began = sources.clock().getAsLong();
         final Cell cell;
         final Cell name;
+        final @Nullable String tripwire;
         Reading reading;
         /** When the wait for another reader's load must end; 0 while there was none. */
         long until;
@@ -84,6 +86,7 @@ final class Reads<K, V> {
             this.text = text;
             cell = cells.at(text);
             name = cells.nameOf(cell);
+            tripwire = tripwires.of(key, text);
             reading = begin();
         }
 
@@ -116,13 +119,17 @@ final class Reads<K, V> {
                     // In this order: a node that accepts the claim is a primary, so it was one when it sent the name.
                     remembered = names.recall(name.key());
                     askedForName = remembered == null ? entries.get(name.key()) : null;
-                    asked = entries.look(cell.key(), reading.text(), spec.claimMillis());
+                    asked = tripwire == null ? look() : tripwires.before(tripwire, cell, reading, this::look);
                 }
                 case NAME -> asked = entries.replace(name.key(), reading.expected(), reading.text(), NAME_MILLIS);
                 case TAKE_OVER ->
                     asked = entries.replace(cell.key(), reading.expected(), reading.text(), spec.claimMillis());
                 default -> {}
             }
+        }
+
+        private CompletionStage<SeenEntry> look() {
+            return entries.look(cell.key(), reading.text(), spec.claimMillis());
         }
 
         void receive() {
@@ -184,6 +191,7 @@ final class Reads<K, V> {
                 ExpiringPayload life = ExpiringPayload.of(Payload.stamped(payload, text.stamp(), value), spec, sources);
                 reading = reading.after(life.payload());
                 if (life.millis() > 0) {
+                    tripwires.extend(tripwire, life.millis());
                     entries.replace(cell.key(), reading.expected(), reading.text(), life.millis())
                             .thenAccept(there -> {
                                 if (there.history().isEmpty()) {
@@ -269,6 +277,7 @@ final class Reads<K, V> {
         this.warnings = warnings;
         this.shown = shown;
         claims = new OwnClaims(spec, entries, sources.clock());
+        tripwires = new Tripwires(cells, spec, entries);
         costs = new ReadCosts(cells, spec, sources.clock(), warnings);
         silentShards = new SilentShards(sources.clock());
         names = new RecentNames(sources.clock());
@@ -329,7 +338,9 @@ final class Reads<K, V> {
     /** The value if it is there. Sets no claim, and waits for no load. */
     Lookup<V> peek(K key) {
         Read read = new Read(key, KeyText.of(key));
-        Reading seen = entries.glance(read.reading, read.cell, read.name);
+        boolean tripped =
+                read.tripwire != null && read.reading.next() == Reading.Step.LOOK && !tripwires.isSet(read.tripwire);
+        Reading seen = tripped ? null : entries.glance(read.reading, read.cell, read.name);
         if (seen != null) {
             read.reading = seen;
             if (isHit(read)) {

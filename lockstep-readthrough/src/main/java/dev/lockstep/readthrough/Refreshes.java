@@ -31,6 +31,7 @@ final class Refreshes<K, V> {
     private final CacheSpec<V> spec;
     private final Gate gate;
     private final RedisEntries entries;
+    private final Tripwires tripwires;
     private final Loads<K, V> loads;
     private final TimeAndRandom sources;
     private final Executor threads;
@@ -52,6 +53,7 @@ final class Refreshes<K, V> {
         this.loads = loads;
         this.sources = sources;
         this.threads = threads;
+        tripwires = new Tripwires(cells, spec, entries);
     }
 
     /** Threads for all caches of a database. They end when they have had nothing to do for a while. */
@@ -87,7 +89,8 @@ final class Refreshes<K, V> {
     }
 
     private void refresh(K key) {
-        Cell cell = cells.of(key);
+        KeyText text = KeyText.of(key);
+        Cell cell = cells.at(text);
         Cell name = cells.nameOf(cell);
         Reading reading = mark(cell, name);
         if (reading == null || reading.next() != Reading.Step.LOAD) {
@@ -98,10 +101,11 @@ final class Refreshes<K, V> {
             return;
         }
         V value = Payload.value(loaded.payload(), spec.codec());
-        ExpiringPayload life = ExpiringPayload.of(
-                Payload.stamped(loaded.payload(), KeyText.of(key).stamp(), value), spec, sources);
+        ExpiringPayload life =
+                ExpiringPayload.of(Payload.stamped(loaded.payload(), text.stamp(), value), spec, sources);
         reading = reading.after(life.payload());
         if (life.millis() > 0) {
+            tripwires.extend(tripwires.of(key, text), life.millis());
             entries.replace(cell.key(), reading.expected(), reading.text(), life.millis())
                     .toCompletableFuture()
                     .join();
