@@ -1,5 +1,6 @@
 package dev.lockstep.spring;
 
+import dev.lockstep.spring.internal.ForeignVariables;
 import java.util.Set;
 import java.util.TreeSet;
 import org.slf4j.Logger;
@@ -83,7 +84,7 @@ final class UnreadProperties implements SmartInitializingSingleton {
             // The filter leaves out the environment of the process, where other programs' settings may be.
             BindHandler handler =
                     new NoUnboundElementsBindHandler(BindHandler.DEFAULT, new UnboundElementsSourceFilter());
-            Binder.get(environment).bind(PREFIX, Bindable.of(type), handler);
+            Binder.get(environment).bind(PREFIX, Bindable.of(type), new ForeignVariables(handler));
         } catch (BindException e) {
             if (e.getCause() instanceof UnboundConfigurationPropertiesException unbound) {
                 unbound.getUnboundProperties()

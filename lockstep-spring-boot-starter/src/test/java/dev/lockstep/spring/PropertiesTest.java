@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.lockstep.spring.LockstepProperties.Reads;
 import dev.lockstep.spring.cache.LockstepCacheAutoConfiguration;
+import dev.lockstep.spring.cache.LockstepCacheProperties;
+import dev.lockstep.spring.database.LockstepDatabaseAutoConfiguration;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Deployment.Mode;
 import dev.lockstep.topology.NodeAddress;
@@ -15,6 +17,7 @@ import java.net.URL;
 import java.nio.charset.StandardCharsets;
 import java.time.Duration;
 import java.util.Collections;
+import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
@@ -28,6 +31,9 @@ import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.data.redis.RedisConnectionDetails;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.boot.context.properties.source.MapConfigurationPropertySource;
+import org.springframework.boot.test.context.runner.ApplicationContextRunner;
+import org.springframework.core.env.StandardEnvironment;
+import org.springframework.core.env.SystemEnvironmentPropertySource;
 import org.springframework.data.redis.connection.RedisClusterConfiguration;
 import org.springframework.data.redis.connection.RedisConfiguration;
 import org.springframework.data.redis.connection.RedisSentinelConfiguration;
@@ -113,6 +119,68 @@ class PropertiesTest {
                                 "lockstep.near-caches.prices.entries",
                                 "lockstep.cache.shop.prices.database",
                                 "lockstep.durability.replica"));
+    }
+
+    private static ApplicationContextRunner withVariables(String... variables) {
+        Map<String, Object> all = new HashMap<>();
+        for (String variable : variables) {
+            all.put(variable.split("=", 2)[0], variable.split("=", 2)[1]);
+        }
+        String name = StandardEnvironment.SYSTEM_ENVIRONMENT_PROPERTY_SOURCE_NAME;
+        return Applications.runner()
+                .withConfiguration(AutoConfigurations.of(
+                        LockstepCacheAutoConfiguration.class, LockstepDatabaseAutoConfiguration.class))
+                .withInitializer(application -> application
+                        .getEnvironment()
+                        .getPropertySources()
+                        .replace(name, new SystemEnvironmentPropertySource(name, all)));
+    }
+
+    @Test
+    void variablesOfOtherProgramsAreNoSettings() {
+        withVariables("LOCKSTEP=/usr/bin/lockstep")
+                .withPropertyValues("lockstep.timout=20s")
+                .run(application -> {
+                    assertThat(application.getBean(LockstepProperties.class)).isEqualTo(properties(Map.of()));
+                    assertThat(application.getBean(UnreadProperties.class).find())
+                            .containsExactly("lockstep.timout");
+                });
+        withVariables(
+                        "LOCKSTEP=",
+                        "LOCKSTEP_TIMEOUT=20s",
+                        "LOCKSTEP_NEARCACHE_PRICES_ENTRIES=10",
+                        "LOCKSTEP_FULL_STATE=/var/lib/full",
+                        "LOCKSTEP_SOURCE_AUTH=secret",
+                        "LOCKSTEP_SESSION=7",
+                        "LOCKSTEP_DATABASE=shop",
+                        "LOCKSTEP_KEYTIMEOUT=5",
+                        // What Kubernetes sets for Services named lockstep and lockstep-cache.
+                        "LOCKSTEP_PORT=tcp://10.0.0.1:6379",
+                        "LOCKSTEP_PORT_6379_TCP_PORT=6379",
+                        "LOCKSTEP_SERVICE_HOST=10.0.0.1",
+                        "LOCKSTEP_CACHE_PORT=tcp://10.0.0.2:6379",
+                        "LOCKSTEP_CACHE_PORT_6379_TCP_PORT=6379",
+                        "LOCKSTEP_CACHE_SERVICE_HOST=10.0.0.2")
+                .run(application -> {
+                    assertThat(application.getBean(LockstepProperties.class))
+                            .isEqualTo(properties(Map.of("lockstep.timeout", "20s")));
+                    assertThat(application
+                                    .getBean(LockstepCacheProperties.class)
+                                    .nearCache())
+                            .containsOnlyKeys("prices");
+                    assertThat(application.getBean(UnreadProperties.class).find())
+                            .isEmpty();
+                });
+    }
+
+    @Test
+    void whatIsMeantForLockstepIsStillRefusedIfItIsWrong() {
+        withVariables("LOCKSTEP=1", "LOCKSTEP_TIMEOUT=soon")
+                .run(application -> assertThat(application).getFailure().hasStackTraceContaining("'lockstep.timeout'"));
+        withVariables("LOCKSTEP=1")
+                .withPropertyValues("lockstep.durability=1")
+                .run(application ->
+                        assertThat(application).getFailure().hasStackTraceContaining("'lockstep.durability'"));
     }
 
     @Test

@@ -3,9 +3,11 @@ package dev.lockstep.spring.database;
 import dev.lockstep.readthrough.Agreement;
 import dev.lockstep.readthrough.CacheSpec;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Level;
+import dev.lockstep.spring.internal.ForeignVariables;
 import java.time.Duration;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
+import org.springframework.boot.context.properties.bind.BindHandler;
 import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.core.env.Environment;
@@ -45,7 +47,10 @@ final class CacheSpecs {
                 .expiry(expiry)
                 .absence(configuration.getAllowCacheNullValues() ? absence : Duration.ZERO);
         Near near = Binder.get(environment)
-                .bind("lockstep.near-cache", Bindable.mapOf(String.class, Near.class))
+                .bind(
+                        "lockstep.near-cache",
+                        Bindable.mapOf(String.class, Near.class),
+                        new ForeignVariables(BindHandler.DEFAULT))
                 .orElse(Map.of())
                 .get(name);
         return near == null || level == Level.PREPARE ? spec : near.in(spec, level);

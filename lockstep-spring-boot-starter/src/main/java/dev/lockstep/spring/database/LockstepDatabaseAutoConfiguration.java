@@ -4,6 +4,7 @@ import dev.lockstep.readthrough.ReadThroughMeters;
 import dev.lockstep.spring.LockstepAutoConfiguration;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Level;
 import dev.lockstep.spring.database.LockstepDatabaseProperties.Named;
+import dev.lockstep.spring.internal.ForeignVariables;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import java.util.Map;
 import java.util.Set;
@@ -18,6 +19,8 @@ import org.springframework.boot.autoconfigure.condition.ConditionalOnBooleanProp
 import org.springframework.boot.autoconfigure.condition.ConditionalOnClass;
 import org.springframework.boot.autoconfigure.condition.ConditionalOnMissingClass;
 import org.springframework.boot.context.properties.EnableConfigurationProperties;
+import org.springframework.boot.context.properties.bind.BindHandler;
+import org.springframework.boot.context.properties.bind.Bindable;
 import org.springframework.boot.context.properties.bind.Binder;
 import org.springframework.cache.interceptor.CacheOperationSource;
 import org.springframework.context.annotation.Bean;
@@ -41,7 +44,10 @@ public class LockstepDatabaseAutoConfiguration {
 
     static Set<String> caches(Environment environment, Predicate<Level> levels) {
         return Binder.get(environment)
-                .bindOrCreate("lockstep", LockstepDatabaseProperties.class)
+                .bindOrCreate(
+                        "lockstep",
+                        Bindable.of(LockstepDatabaseProperties.class),
+                        new ForeignVariables(BindHandler.DEFAULT))
                 .cache()
                 .entrySet()
                 .stream()

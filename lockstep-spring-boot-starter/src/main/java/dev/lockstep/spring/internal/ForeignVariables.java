@@ -1,0 +1,60 @@
+package dev.lockstep.spring.internal;
+
+import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+import org.springframework.boot.context.properties.bind.AbstractBindHandler;
+import org.springframework.boot.context.properties.bind.BindContext;
+import org.springframework.boot.context.properties.bind.BindHandler;
+import org.springframework.boot.context.properties.bind.Bindable;
+import org.springframework.boot.context.properties.bind.Binder;
+import org.springframework.boot.context.properties.source.ConfigurationPropertyName;
+import org.springframework.boot.context.properties.source.ConfigurationPropertySource;
+import org.springframework.core.convert.ConverterNotFoundException;
+import org.springframework.core.env.SystemEnvironmentPropertySource;
+
+/**
+ * Skips an environment variable that has the name of a whole group of settings, which Spring Boot would refuse. It is meant for another
+ * program: {@code LOCKSTEP} for a script, or the {@code LOCKSTEP_CACHE_PORT} that Kubernetes sets for a Service named lockstep-cache.
+ */
+public final class ForeignVariables extends AbstractBindHandler {
+
+    private static final Logger log = LoggerFactory.getLogger(ForeignVariables.class);
+
+    private static final ConfigurationPropertyName ALL = ConfigurationPropertyName.of("lockstep");
+
+    public ForeignVariables(BindHandler next) {
+        super(next);
+    }
+
+    @Override
+    public @Nullable Object onFailure(
+            ConfigurationPropertyName name, Bindable<?> target, BindContext context, Exception error) throws Exception {
+        // A setting with a wrong value has a converter, and fails in another way.
+        if (!(error instanceof ConverterNotFoundException)
+                || !(ALL.equals(name) || ALL.isAncestorOf(name))
+                || !isVariable(name, context)) {
+            return super.onFailure(name, target, context, error);
+        }
+        if (!ALL.equals(name)) {
+            log.warn(
+                    "Lockstep ignores the environment variable for {}, which is a group of settings. If the"
+                            + " variable is meant for Lockstep, add the name of one setting to it",
+                    name);
+            return null;
+        }
+        // After a failure, the binder neither creates the defaults nor tells the other handlers that it has finished.
+        Object defaults = new Binder().bindOrCreate(name.toString(), target);
+        onFinish(name, target, context, defaults);
+        return defaults;
+    }
+
+    private static boolean isVariable(ConfigurationPropertyName name, BindContext context) {
+        for (ConfigurationPropertySource source : context.getSources()) {
+            if (source.getConfigurationProperty(name) != null) {
+                return source.getUnderlyingSource() instanceof SystemEnvironmentPropertySource;
+            }
+        }
+        return false;
+    }
+}
