@@ -1,6 +1,7 @@
 package dev.lockstep.spring;
 
 import dev.lockstep.client.View;
+import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.RedisException;
 import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
@@ -36,7 +37,7 @@ final class PrimaryArrival implements AutoCloseable {
             return false;
         }
         try {
-            view.within(MOMENT).sync().ping();
+            ping(view.within(MOMENT));
             return true;
         } catch (RedisException e) {
             log.warn(
@@ -64,7 +65,7 @@ final class PrimaryArrival implements AutoCloseable {
         while (!closed) {
             try {
                 Thread.sleep(PAUSE_MILLIS);
-                view.sync().ping(); // held until there is one, or its time is up
+                ping(view); // held until there is one, or its time is up
                 next.complete(null);
                 return;
             } catch (RedisException e) {
@@ -74,6 +75,17 @@ final class PrimaryArrival implements AutoCloseable {
             }
         }
         next.cancel(false);
+    }
+
+    private static void ping(View<String, String> primary) {
+        try {
+            primary.sync().ping();
+        } catch (RedisCommandExecutionException e) {
+            // A primary that refuses this user's PING is there all the same.
+            if (!String.valueOf(e.getMessage()).startsWith("NOPERM")) {
+                throw e;
+            }
+        }
     }
 
     @Override

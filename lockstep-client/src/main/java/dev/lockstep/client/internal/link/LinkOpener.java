@@ -6,6 +6,7 @@ import dev.lockstep.client.internal.runtime.Environment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.internal.InfoText;
+import io.lettuce.core.RedisLoadingException;
 import io.lettuce.core.protocol.AsyncCommand;
 import io.lettuce.core.protocol.Command;
 import io.lettuce.core.protocol.CommandType;
@@ -82,17 +83,40 @@ public final class LinkOpener {
 
     private CompletionStage<Greeted> greet(NodeAddress address, Connection connection) {
         var loaded = ask(connection, OwnCommand.text(CommandType.PING)); // fails while the server loads its data
+        return inTime(
+                connection,
+                identify(address, connection, loaded)
+                        .exceptionallyCompose(failure -> isForbidden(loaded)
+                                ? identify(address, connection, loadedWithoutPing(connection))
+                                : CompletableFuture.failedFuture(failure)));
+    }
+
+    private static boolean isForbidden(CompletableFuture<?> reply) {
+        return reply.handle((answer, failure) ->
+                        failure != null && String.valueOf(failure.getMessage()).startsWith("NOPERM"))
+                .getNow(false);
+    }
+
+    private static CompletableFuture<?> loadedWithoutPing(Connection connection) {
+        return ask(connection, OwnCommand.text(CommandType.INFO, "persistence")).thenAccept(info -> {
+            if (new InfoText(info).number("loading", 0) != 0) {
+                throw new RedisLoadingException("LOADING the server is loading its data");
+            }
+        });
+    }
+
+    /** @param loaded asked first, since what a server says of its history counts only once it has loaded its data */
+    private static CompletableFuture<Greeted> identify(
+            NodeAddress address, Connection connection, CompletableFuture<?> loaded) {
         var id = ask(connection, OwnCommand.number(CommandType.CLIENT, "ID"));
         var server = ask(connection, OwnCommand.text(CommandType.INFO, "server"));
         var replication = ask(connection, OwnCommand.text(CommandType.INFO, "replication"));
-        return inTime(
-                connection,
-                CompletableFuture.allOf(loaded, id, server, replication)
-                        .thenApply(done -> new Greeted(
-                                address,
-                                connection,
-                                new LinkIdentity(new InfoText(server.join()).required("run_id"), id.join()),
-                                ReplicationInfo.parse(replication.join()))));
+        return CompletableFuture.allOf(loaded, id, server, replication)
+                .thenApply(done -> new Greeted(
+                        address,
+                        connection,
+                        new LinkIdentity(new InfoText(server.join()).required("run_id"), id.join()),
+                        ReplicationInfo.parse(replication.join())));
     }
 
     private static <T> CompletableFuture<T> ask(Connection connection, Command<byte[], byte[], T> command) {
