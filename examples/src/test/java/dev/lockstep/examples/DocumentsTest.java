@@ -8,6 +8,7 @@ import dev.lockstep.client.View;
 import dev.lockstep.nearcache.NearCacheSpec;
 import dev.lockstep.readthrough.CacheSpec;
 import dev.lockstep.topology.Deployment;
+import java.io.StringReader;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.nio.file.Files;
@@ -20,10 +21,13 @@ import java.util.TreeSet;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
+import javax.xml.xpath.XPathExpressionException;
+import javax.xml.xpath.XPathFactory;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.xml.sax.InputSource;
 
 /** What the documents say, held against what there is: links, code, tests, options. */
 class DocumentsTest {
@@ -34,6 +38,8 @@ class DocumentsTest {
     private static final Pattern REGION =
             Pattern.compile("\\n *// \\[readme\\]\\n(.*?)\\n *// \\[/readme\\]", Pattern.DOTALL);
     private static final Pattern CODE_BLOCK = Pattern.compile("```.*?```", Pattern.DOTALL);
+    private static final Pattern DEPENDENCY = Pattern.compile("<dependency>.*?</dependency>", Pattern.DOTALL);
+    private static final Pattern TO_ADD = Pattern.compile("[Aa]dd (?:the dependency )?\\[?`(lockstep-[a-z-]+)`");
     private static final Pattern TEST_NAME = Pattern.compile("(\\w+(?:Test|IT))#(\\w+)");
     private static final Pattern MEASURED =
             Pattern.compile("^\\|[^|]*\\((docs/evidence/[a-z-]+\\.md)\\)[^|]*\\|(.*)", Pattern.MULTILINE);
@@ -180,6 +186,32 @@ class DocumentsTest {
         String version = pom.substring(pom.indexOf("<version>"), pom.indexOf("</version>"));
 
         assertThat(Repository.read(readme)).contains(version);
+    }
+
+    /** Maven stops at a dependency that has no version, or that is not published. */
+    @Test
+    void everyDependencyCanBePasted() throws Exception {
+        String version = xml(Repository.read("pom.xml"), "//*[local-name() = 'version']");
+        String bom = Repository.read("lockstep-bom/pom.xml");
+        Set<String> shown = new TreeSet<>();
+        Set<String> named = new TreeSet<>();
+        for (Path page : Repository.documents()) {
+            TO_ADD.matcher(Repository.read(page)).results().forEach(found -> named.add(found.group(1)));
+            for (MatchResult found :
+                    DEPENDENCY.matcher(Repository.read(page)).results().toList()) {
+                String artifact = xml(found.group(), "/dependency/artifactId");
+                assertThat(xml(found.group(), "concat(/dependency/groupId, ':', /dependency/version)"))
+                        .as("%s in %s", artifact, Repository.name(page))
+                        .isEqualTo("dev.lockstep:" + version);
+                assertThat(bom).contains("<artifactId>" + artifact + "</artifactId>");
+                shown.add(artifact);
+            }
+        }
+        assertThat(shown).containsAll(named);
+    }
+
+    private static String xml(String text, String path) throws XPathExpressionException {
+        return XPathFactory.newDefaultInstance().newXPath().evaluate(path, new InputSource(new StringReader(text)));
     }
 
     @ParameterizedTest
