@@ -94,6 +94,18 @@ final class CachedCall {
         return false;
     }
 
+    /** Whether this thread is loading any value that may be kept. */
+    static boolean isLoading() {
+        for (CachedCall call = CURRENT.get(); call != null; call = call.outer) {
+            synchronized (call) {
+                if (!call.loads.isEmpty()) {
+                    return true;
+                }
+            }
+        }
+        return false;
+    }
+
     /** Visits every load of this thread. */
     static void eachLoad(Consumer<PendingLoad> news) {
         for (CachedCall call = CURRENT.get();

@@ -15,6 +15,7 @@ import org.springframework.aop.framework.ProxyFactory;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.beans.DirectFieldAccessor;
 import org.springframework.beans.factory.config.BeanPostProcessor;
+import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
 import org.springframework.core.InfrastructureProxy;
 import org.springframework.core.NativeDetector;
 import org.springframework.jdbc.core.JdbcOperations;
@@ -30,8 +31,9 @@ import org.springframework.util.ClassUtils;
 import org.springframework.util.ReflectionUtils;
 
 /**
- * Sits between a DataSource and JdbcTemplate, JPA, MyBatis or a transaction manager, and hands out {@link WatchedConnection}s.
- * Without a transaction these give their connection back before the cached method returns, too early to ask it which server answered.
+ * Sits between a DataSource and JdbcTemplate, JPA, MyBatis or a transaction manager, and hands out {@link WatchedConnection}s
+ * during a load. Without a transaction these give their connection back before the cached method returns, too early to ask it which
+ * server answered.
  *
  * <p>The DataSource bean stays as it is, since Spring Boot reads its fields. Binding one connection to the whole method would be
  * simpler, but a transaction within the method would then wait for a second one.
@@ -47,6 +49,11 @@ final class ConnectionWatch implements BeanPostProcessor {
     private static final int DEEPEST_TEMPLATE = 3;
 
     private final Map<DataSource, JdbcSource> sources = new ConcurrentHashMap<>();
+    private final ConfigurableListableBeanFactory beans;
+
+    ConnectionWatch(ConfigurableListableBeanFactory beans) {
+        this.beans = beans;
+    }
 
     /** Watches the connections of this DataSource from now on. */
     void add(DataSource pool, JdbcSource source) {
@@ -55,12 +62,24 @@ final class ConnectionWatch implements BeanPostProcessor {
 
     @Override
     public Object postProcessBeforeInitialization(Object bean, String name) {
+        if (bean instanceof JdbcTemplate template && bean.getClass() == JdbcTemplate.class && isOfSpringBoot(name)) {
+            DataSource pool = template.getDataSource();
+            return pool == null ? bean : new WatchedTemplate(template, pool, watched(pool));
+        }
         if (bean instanceof DataSourceTransactionManager transactions && transactions.getDataSource() != null) {
             transactions.setDataSource(watched(transactions.getDataSource()));
         } else if (JPA) {
             Jpa.watch(bean, this);
         }
         return bean;
+    }
+
+    /** Only such a template can be replaced: the application may still refer to one that it has made. */
+    private boolean isOfSpringBoot(String name) {
+        String maker = beans.containsBeanDefinition(name)
+                ? beans.getBeanDefinition(name).getFactoryBeanName()
+                : null;
+        return maker != null && maker.startsWith("org.springframework.boot.");
     }
 
     @Override
@@ -118,9 +137,7 @@ final class ConnectionWatch implements BeanPostProcessor {
             }
             Object result = AopUtils.invokeJoinpointUsingReflection(pool, call.getMethod(), call.getArguments());
             JdbcSource source = sources.get(pool);
-            return source != null && result instanceof Connection connection
-                    ? WatchedConnection.of(connection, source)
-                    : result;
+            return source != null && result instanceof Connection connection ? source.handOut(connection) : result;
         });
         return (DataSource) proxy.getProxy();
     }
@@ -137,6 +154,32 @@ final class ConnectionWatch implements BeanPostProcessor {
                 && !Modifier.isFinal(type.getModifiers())
                 && !type.isSealed()
                 && !type.getModule().isNamed();
+    }
+
+    /** Takes its connections from the proxy, but shows the application the DataSource itself. Not final, since aspects extend it. */
+    static class WatchedTemplate extends JdbcTemplate {
+
+        private final DataSource pool;
+        private final DataSource watched;
+
+        WatchedTemplate(JdbcTemplate usual, DataSource pool, DataSource watched) {
+            this.pool = pool;
+            this.watched = watched;
+            ReflectionUtils.shallowCopyFieldState(usual, this);
+        }
+
+        @Override
+        protected DataSource obtainDataSource() {
+            DataSource source = super.obtainDataSource();
+            return source == pool ? watched : source;
+        }
+
+        /** A load may take a connection from it, or make another template of it. */
+        @Override
+        public @Nullable DataSource getDataSource() {
+            DataSource source = super.getDataSource();
+            return source == pool && CachedCall.isLoading() ? watched : source;
+        }
     }
 
     private static final class Jpa {

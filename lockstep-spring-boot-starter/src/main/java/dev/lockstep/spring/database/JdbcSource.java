@@ -8,6 +8,7 @@ import java.nio.charset.StandardCharsets;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.Collections;
+import java.util.List;
 import java.util.Set;
 import java.util.WeakHashMap;
 import java.util.regex.Pattern;
@@ -16,6 +17,7 @@ import org.jspecify.annotations.Nullable;
 import org.springframework.core.io.ByteArrayResource;
 import org.springframework.dao.DataAccessException;
 import org.springframework.jdbc.datasource.ConnectionHolder;
+import org.springframework.jdbc.datasource.ConnectionProxy;
 import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.jdbc.datasource.LazyConnectionDataSourceProxy;
 import org.springframework.jdbc.datasource.TransactionAwareDataSourceProxy;
@@ -37,6 +39,8 @@ final class JdbcSource implements ValueSource {
     private final boolean routed;
     private final boolean known;
     private final Set<Connection> asked = Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
+    private final ThreadLocal<Set<Connection>> unwatched =
+            ThreadLocal.withInitial(() -> Collections.newSetFromMap(new WeakHashMap<>(2)));
 
     JdbcSource(DataSource source, CachedDatabase caches) throws SQLException {
         this.source = source;
@@ -116,18 +120,74 @@ final class JdbcSource implements ValueSource {
         }
     }
 
+    /** Watches a connection only during a load, since a pool knows its connections by their class and identity. */
+    Connection handOut(Connection connection) {
+        // A proxy of Spring is not the pool's own anyway, and to ask a lazy one now would make it connect.
+        if (CachedCall.isLoading() || isProxyOfSpring(connection)) {
+            return WatchedConnection.of(connection, this);
+        }
+        // Without autocommit the question begins a transaction, and only one that is nobody else's may be ended.
+        if (inAutocommit || !TransactionSynchronizationManager.isActualTransactionActive()) {
+            askBeforeUse(connection);
+        }
+        stillOpen().add(connection);
+        return connection;
+    }
+
+    private static boolean isProxyOfSpring(Connection connection) {
+        try {
+            return connection.isWrapperFor(ConnectionProxy.class);
+        } catch (SQLException e) {
+            return false;
+        }
+    }
+
+    private void askBeforeUse(Connection connection) {
+        try {
+            if (askIfNew(connection) && !connection.getAutoCommit()) {
+                connection.rollback();
+            }
+        } catch (SQLException e) {
+            // It is broken, and its user will be told.
+        }
+    }
+
+    @Override
+    public List<Connection> unwatched() {
+        return List.copyOf(stillOpen());
+    }
+
+    private Set<Connection> stillOpen() {
+        Set<Connection> taken = unwatched.get();
+        taken.removeIf(JdbcSource::isClosed);
+        return taken;
+    }
+
+    private static boolean isClosed(Connection connection) {
+        try {
+            // A pool that evicts a connection closes only the driver's.
+            return connection.isClosed() || connection.unwrap(Connection.class).isClosed();
+        } catch (SQLException e) {
+            return true;
+        }
+    }
+
     /**
-     * Asks each connection of the pool once, whatever it was used for. So a proxy that sends its reads to a replica is known before a
+     * Asks each connection of the pool once, whatever it is used for. So a proxy that sends its reads to a replica is known before a
      * load ends that used it on another thread.
+     *
+     * @return whether it has asked now
      */
-    void askIfNew(Connection connection) {
+    boolean askIfNew(Connection connection) {
         try {
             if (asked.add(connection.unwrap(Connection.class)) && !hasOtherServers()) {
                 caches.mayKeepWhatWasReadBy(connection, false);
+                return true;
             }
         } catch (SQLException e) {
             // It is broken, and will answer no load.
         }
+        return false;
     }
 
     @Override

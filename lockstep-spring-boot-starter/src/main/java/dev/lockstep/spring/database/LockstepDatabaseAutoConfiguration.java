@@ -71,8 +71,8 @@ public class LockstepDatabaseAutoConfiguration {
     static class Watching {
 
         @Bean
-        static ConnectionWatch lockstepConnectionWatch() {
-            return new ConnectionWatch();
+        static ConnectionWatch lockstepConnectionWatch(ConfigurableListableBeanFactory beans) {
+            return new ConnectionWatch(beans);
         }
     }
 

@@ -20,6 +20,7 @@ final class PendingLoad {
     private final boolean older;
     private final boolean apart;
     private final Set<Connection> unasked = Collections.newSetFromMap(new IdentityHashMap<>(2));
+    private final List<Connection> unwatched;
     private boolean asked;
     private boolean wasApart;
     private boolean doubtful;
@@ -37,6 +38,7 @@ final class PendingLoad {
         connection = source.inUse();
         older = connection != null;
         this.apart = apart;
+        unwatched = isInTransaction() ? List.of() : source.unwatched();
     }
 
     /** Whether it is certain before the load that the value will not be kept. */
@@ -46,10 +48,13 @@ final class PendingLoad {
 
     /** Records a statement's connection. That of a transaction is checked at its commit or the method's end. */
     void uses(ValueSource of, Connection used) {
-        boolean inTransaction = TransactionSynchronizationManager.isActualTransactionActive() && source.inUse() != null;
-        if (of == source && !inTransaction) {
+        if (of == source && !isInTransaction()) {
             unasked.add(used);
         }
+    }
+
+    private boolean isInTransaction() {
+        return TransactionSynchronizationManager.isActualTransactionActive() && source.inUse() != null;
     }
 
     /** Checks which server answered the method, just before this connection goes back to its pool. */
@@ -77,7 +82,18 @@ final class PendingLoad {
     /** The method has returned on the thread that called it. */
     void loaded(@Nullable Object value) {
         List.copyOf(unasked).forEach(this::leaves);
-        end(value, !doubtful && (apart ? wasApart : mayShow()));
+        end(value, !doubtful && (apart ? wasApart : mayShow()) && mayShowUnwatched());
+    }
+
+    /**
+     * A connection from before the load may have answered it, such as that of a request's EntityManager. If the load had another, it is
+     * not asked: it may be in the middle of a long result.
+     */
+    private boolean mayShowUnwatched() {
+        return unwatched.stream()
+                .allMatch(held -> asked
+                        ? !source.hasOtherServers() && mayShowUnseen()
+                        : source.caches().mayKeepWhatWasReadBy(held, false));
     }
 
     private boolean mayShow() {

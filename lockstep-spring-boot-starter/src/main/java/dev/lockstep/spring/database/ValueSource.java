@@ -2,7 +2,9 @@ package dev.lockstep.spring.database;
 
 import dev.lockstep.readthrough.CachedDatabase;
 import dev.lockstep.readthrough.Changes;
+import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.List;
 import org.jspecify.annotations.Nullable;
 
 /** The database behind some caches, as the calling thread sees it. */
@@ -16,6 +18,11 @@ interface ValueSource extends AutoCloseable {
     /** The connection to it that this thread keeps for a while, so that a load may use that; null if there is none. */
     @Nullable
     Object inUse();
+
+    /** The connections that this thread has taken outside of a load, and not yet closed. Nobody sees whether a load uses them. */
+    default List<Connection> unwatched() {
+        return List.of();
+    }
 
     /** Whether the next load on this thread can see exactly what is committed now. Sends no query. */
     boolean showsNewest();

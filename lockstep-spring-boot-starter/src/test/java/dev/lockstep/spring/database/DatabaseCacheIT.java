@@ -6,11 +6,13 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 import static org.awaitility.Awaitility.await;
 
 import com.zaxxer.hikari.HikariDataSource;
+import com.zaxxer.hikari.pool.ProxyConnection;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.readthrough.ReadThrough;
 import dev.lockstep.spring.Released;
 import java.io.IOException;
+import java.sql.Connection;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
@@ -36,6 +38,8 @@ import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.dao.DataAccessException;
 import org.springframework.dao.DataAccessResourceFailureException;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.jdbc.datasource.DataSourceTransactionManager;
+import org.springframework.jdbc.datasource.DataSourceUtils;
 import org.springframework.transaction.PlatformTransactionManager;
 import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.support.TransactionSynchronization;
@@ -172,7 +176,7 @@ class DatabaseCacheIT {
     @Test
     void watchingConnectionsLeavesThePoolAndItsTransactionsAsTheyAre() throws Exception {
         HikariDataSource pool = shop.getBean(HikariDataSource.class);
-        DataSource watched = shop.getBean(JdbcTemplate.class).getDataSource();
+        DataSource watched = shop.getBean(DataSourceTransactionManager.class).getDataSource();
         assertThat(pool).isExactlyInstanceOf(HikariDataSource.class);
         assertThat(((HikariDataSource) watched).getPoolName()).isEqualTo(pool.getPoolName());
         assertThat(watched.unwrap(HikariDataSource.class)).isSameAs(pool);
@@ -187,6 +191,33 @@ class DatabaseCacheIT {
             assertThat(pool.getHikariPoolMXBean().getActiveConnections()).isEqualTo(held);
             return 0;
         });
+    }
+
+    @Test
+    void outsideOfALoadConnectionsAreThePoolsOwn() throws Exception {
+        HikariDataSource pool = shop.getBean(HikariDataSource.class);
+        JdbcTemplate jdbc = shop.getBean(JdbcTemplate.class);
+        assertThat(prices.of(id)).isEqualTo(10 * id);
+
+        assertThat(jdbc.getDataSource()).isSameAs(pool);
+        jdbc.query(
+                connection -> {
+                    assertThat(connection).isInstanceOf(ProxyConnection.class);
+                    return connection.prepareStatement("select 1");
+                },
+                row -> {});
+        transaction()
+                .executeWithoutResult(status ->
+                        assertThat(DataSourceUtils.getConnection(pool)).isInstanceOf(ProxyConnection.class));
+
+        Connection connection =
+                shop.getBean(DataSourceTransactionManager.class).getDataSource().getConnection();
+        Connection physical = connection.unwrap(Connection.class);
+        pool.evictConnection(connection);
+        await().until(physical::isClosed);
+
+        Shop.cache(shop, "prices").get(-id, () -> 1);
+        assertThat(isKept(-id)).as("a load after the eviction").isTrue();
     }
 
     @Test

@@ -38,6 +38,7 @@ import org.springframework.data.jpa.repository.JpaRepository;
 import org.springframework.data.jpa.repository.config.EnableJpaRepositories;
 import org.springframework.orm.jpa.EntityManagerHolder;
 import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.annotation.Transactional;
 import org.springframework.transaction.support.TransactionSynchronization;
@@ -215,6 +216,11 @@ class JpaCacheIT {
                 "spring.datasource.hikari.auto-commit=false",
                 "spring.datasource.hikari.transaction-isolation=TRANSACTION_REPEATABLE_READ",
                 "spring.jpa.properties.hibernate.connection.provider_disables_autocommit=true")) {
+            // PostgreSQL refuses this if the question to a new connection has left a transaction open.
+            TransactionTemplate first = new TransactionTemplate(other.getBean(PlatformTransactionManager.class));
+            first.setIsolationLevel(TransactionDefinition.ISOLATION_SERIALIZABLE);
+            first.executeWithoutResult(status -> {});
+
             Products others = other.getBean(Products.class);
             request(other, () -> {
                 assertThat(others.price(id)).isEqualTo(10 * id);

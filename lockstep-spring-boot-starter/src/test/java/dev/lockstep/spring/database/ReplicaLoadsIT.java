@@ -6,13 +6,18 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.localdatabase.DatabasePair;
+import jakarta.persistence.EntityManager;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicInteger;
 import java.util.function.IntUnaryOperator;
 import javax.sql.DataSource;
+import org.apache.ibatis.session.SqlSession;
+import org.apache.ibatis.session.SqlSessionFactory;
 import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -23,10 +28,15 @@ import org.springframework.context.ConfigurableApplicationContext;
 import org.springframework.context.annotation.Configuration;
 import org.springframework.context.annotation.Import;
 import org.springframework.core.env.Environment;
+import org.springframework.jdbc.core.JdbcTemplate;
 import org.springframework.jdbc.core.simple.JdbcClient;
 import org.springframework.jdbc.datasource.DriverManagerDataSource;
+import org.springframework.jdbc.datasource.lookup.AbstractRoutingDataSource;
+import org.springframework.transaction.PlatformTransactionManager;
+import org.springframework.transaction.TransactionDefinition;
 import org.springframework.transaction.annotation.Propagation;
 import org.springframework.transaction.annotation.Transactional;
+import org.springframework.transaction.support.TransactionTemplate;
 
 /** A load that a replica has answered is not kept, however the method reads. */
 @Tag("long")
@@ -45,6 +55,21 @@ class ReplicaLoadsIT {
         @Override
         public String getUrl() {
             return elsewhere.get() == null ? super.getUrl() : elsewhere.get();
+        }
+    }
+
+    static class Routed extends AbstractRoutingDataSource {
+
+        final Diverted target;
+
+        Routed(Environment environment) {
+            target = new Diverted(environment);
+            setTargetDataSources(Map.of("only", target));
+        }
+
+        @Override
+        protected Object determineCurrentLookupKey() {
+            return "only";
         }
     }
 
@@ -77,6 +102,10 @@ class ReplicaLoadsIT {
     @Configuration(proxyBeanMethods = false)
     @Import({Readers.class, Diverted.class})
     static class DivertedReaders {}
+
+    @Configuration(proxyBeanMethods = false)
+    @Import({Readers.class, Routed.class})
+    static class RoutedReaders {}
 
     private record Reader(String name, Cache cache, IntUnaryOperator read) {
 
@@ -156,6 +185,55 @@ class ReplicaLoadsIT {
                 elsewhere.remove();
                 reader.keeps(id);
             }
+        }
+    }
+
+    /** Behind a router, a replica is no sign of trouble: only the connection itself can tell. */
+    @Test
+    void aConnectionFromBeforeTheLoadIsAskedToo() {
+        try (LocalDeployment redis = LocalRedis.standalone().start();
+                DatabasePair pair = Shop.pair();
+                ConfigurableApplicationContext shop = start(redis, pair, RoutedReaders.class, "never-older")) {
+            ThreadLocal<String> elsewhere = shop.getBean(Routed.class).target.elsewhere;
+            String replica = pair.replica().url(DatabasePair.DATABASE, DatabasePair.USER);
+            Shop.Prices prices = shop.getBean(Shop.Prices.class);
+            JdbcTemplate jdbc = shop.getBean(JdbcTemplate.class);
+            Cache cache = Shop.cache(shop, "prices");
+            TransactionTemplate transaction = new TransactionTemplate(shop.getBean(PlatformTransactionManager.class));
+            transaction.setIsolationLevel(TransactionDefinition.ISOLATION_READ_COMMITTED);
+            transaction.setReadOnly(true);
+            List<Reader> readers = List.of(
+                    new Reader("a request's EntityManager", Shop.cache(shop, "jpa"), id -> {
+                        AtomicInteger price = new AtomicInteger();
+                        JpaCacheIT.request(shop, () -> {
+                            shop.getBean(EntityManager.class)
+                                    .createNativeQuery("select 1")
+                                    .getSingleResult();
+                            price.set(shop.getBean(JpaCacheIT.Products.class).price(id));
+                        });
+                        return price.get();
+                    }),
+                    new Reader("a session of MyBatis", cache, id -> {
+                        try (SqlSession session =
+                                shop.getBean(SqlSessionFactory.class).openSession()) {
+                            MyBatisCacheIT.Mapper mapper = session.getMapper(MyBatisCacheIT.Mapper.class);
+                            mapper.price(100);
+                            return cache.get(id, () -> mapper.price(id));
+                        }
+                    }),
+                    new Reader(
+                            "the template's DataSource",
+                            cache,
+                            id -> cache.get(id, () -> new OwnClient(jdbc.getDataSource()).price(id))));
+            int id = 0;
+            for (Reader reader : readers) {
+                reader.keeps(++id);
+            }
+            elsewhere.set(replica);
+            for (Reader reader : readers) {
+                reader.doesNotKeep(++id);
+            }
+            new Reader("a transaction", cache, key -> transaction.execute(status -> prices.of(key))).doesNotKeep(99);
         }
     }
 
