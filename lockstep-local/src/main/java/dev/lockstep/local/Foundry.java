@@ -31,6 +31,7 @@ final class Foundry implements AutoCloseable {
 
     /** Creates the folder and everything else that the first server needs. */
     void open() {
+        leaseFixedPorts();
         try {
             guardian.makeFolder();
         } catch (IOException e) {
@@ -40,6 +41,14 @@ final class Foundry implements AutoCloseable {
             certificates = plan.host.certificates(); // the Sentinels trust no other authority
         } else if (plan.tls) {
             certificates = Certificates.in(folder.resolve("tls"));
+        }
+    }
+
+    /** Takes them first, or a server that starts earlier could draw one of them as its free port. */
+    private void leaseFixedPorts() {
+        int count = plan.isCluster() ? plan.shards * (1 + plan.replicas) : Math.max(1, plan.sentinels);
+        for (int i = 0; plan.port != 0 && i < count; i++) {
+            lease(plan.port + i);
         }
     }
 

@@ -5,6 +5,8 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
 import java.io.IOException;
+import java.net.BindException;
+import java.net.Socket;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -14,6 +16,7 @@ import java.util.List;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
 
 @Tag("long")
 class SentinelIT {
@@ -49,6 +52,18 @@ class SentinelIT {
             assertThat(redis.uri())
                     .isEqualTo("redis-sentinel://127.0.0.1:%d,127.0.0.1:%d,127.0.0.1:%d#other"
                             .formatted(first, first + 1, first + 2));
+        }
+    }
+
+    @Test
+    void noDataNodeCanDrawThePortOfASentinel(@TempDir Path temp) throws IOException {
+        int first = threeFreePorts();
+        LocalRedis plan = LocalRedis.sentinel().port(first);
+        try (Foundry foundry = new Foundry(plan, ServerBinary.find(null), temp.resolve("servers"));
+                Socket search = new Socket()) {
+            foundry.open();
+            search.setReuseAddress(false); // as the search for a free port does
+            assertThatThrownBy(() -> search.bind(PortLease.loopback(first + 2))).isInstanceOf(BindException.class);
         }
     }
 
