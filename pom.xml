@@ -47,9 +47,9 @@
     <nullaway.version>0.14.3</nullaway.version>
     <!-- Run every test against another server with -Dlockstep.server-bin=/usr/bin/valkey-server -->
     <lockstep.server-bin />
-    <!-- Which tests on servers run, by their tags: all but the long ones, or with -Plong-tests these alone. -->
+    <!-- Which tests on servers run, by their tags: all but the long ones, or with -Plong-tests these alone. Only .ci/full runs those tagged full. -->
     <tests.only />
-    <tests.without>long</tests.without>
+    <tests.without>long,full</tests.without>
     <tests.at-once>5</tests.at-once>
     <!-- A JVM of tests lives for a minute: the optimising compiler would take half of its processor time. -->
     <argLine>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC</argLine>
@@ -605,7 +605,7 @@
       <id>long-tests</id>
       <properties>
         <tests.only>long</tests.only>
-        <tests.without />
+        <tests.without>full</tests.without>
       </properties>
       <build>
         <pluginManagement>

@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Keeps the benchmarks running; see {@link ThroughputIT}. A restore that lacks keys or writes fails them. */
-@Tag("long")
+@Tag("full")
 class BackupBenchmarksIT {
     private static final PrintStream UNREAD =
             new PrintStream(OutputStream.nullOutputStream(), false, StandardCharsets.UTF_8);

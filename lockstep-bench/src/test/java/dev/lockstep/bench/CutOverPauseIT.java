@@ -9,7 +9,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Keeps the benchmark running; see {@link ThroughputIT}. A cut-over that is called off fails it. */
-@Tag("long")
+@Tag("full")
 class CutOverPauseIT {
 
     @Test

@@ -11,7 +11,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Keeps the benchmark running; see {@link ThroughputIT}. What is counted rather than timed, is tested. */
-@Tag("long")
+@Tag("full")
 class DatabaseCostsIT {
 
     private static final int STATEMENTS = 3;

@@ -10,7 +10,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** Keeps the benchmark running; see {@link ThroughputIT}. */
-@Tag("long")
+@Tag("full")
 class ServerLoadIT {
 
     @Test

@@ -14,7 +14,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
 /** Keeps the benchmark running. How fast anything is, is not tested: a slow machine must not fail a build. */
-@Tag("long")
+@Tag("full")
 class ThroughputIT {
 
     @TempDir

@@ -71,6 +71,7 @@ class ProtocolIT {
                 Arguments.of("a slot moves there and back", Scope.of(1, 1, 1, 3, Trouble.MOVES)));
     }
 
+    @Tag("full")
     @ParameterizedTest(name = "{0}")
     @MethodSource("scopes")
     void holds(String name, Scope scope) {

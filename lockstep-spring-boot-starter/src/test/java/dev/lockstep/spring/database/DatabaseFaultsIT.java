@@ -38,7 +38,7 @@ import org.springframework.transaction.support.TransactionTemplate;
  * The starter with its defaults while the database ends its connections, restarts and switches over, in an order and at times that
  * {@code -Dlockstep.seed} chooses. The same application without a cache runs beside it.
  */
-@Tag("long")
+@Tag("full")
 @Isolated
 class DatabaseFaultsIT {
 
