@@ -5,6 +5,7 @@ import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.keywise.News;
+import dev.lockstep.sync.internal.outlet.CopyNotes.Note;
 import dev.lockstep.sync.internal.outlet.CopyRecord;
 import dev.lockstep.sync.internal.server.ExpiryTimes;
 import dev.lockstep.sync.internal.server.Replies;
@@ -143,11 +144,13 @@ final class PreflightRun {
             List<ServerFacts> targets = new ArrayList<>();
             DeploymentFacts.Held held = DeploymentFacts.Held.NOTHING;
             String owner = null;
+            boolean lost = false;
             for (NodeAddress node : primaries(to)) {
                 try (ServerProbe probe = ServerProbe.open(settings.target(), loops, node)) {
                     if (targets.isEmpty()) {
                         owner = probe.text("GET", own().owner());
                         held = held(probe, memory);
+                        lost = probe.text("HGET", own().checkpoints(0), Note.LOST.name()) != null;
                     }
                     targets.add(probe.thoroughly(
                             NeededRights.ofTarget(slotOf(to, node), isSharded(), settings.existing(), own()),
@@ -168,6 +171,9 @@ final class PreflightRun {
                 findings.add(asReplica(way, offer));
                 findings.addAll(sourceMemory(sources));
                 sources.forEach(server -> SourceChecks.snapshot(server).ifPresent(findings::add));
+            }
+            if (!settings.acceptsLoss() && (lost || (held.copy() && !way.isKeywise()))) {
+                SourceChecks.loss(sources, memory.lanes(), lost).ifPresent(findings::add);
             }
             String circle = here.circleWith(there, settings.selection());
             if (circle != null) {

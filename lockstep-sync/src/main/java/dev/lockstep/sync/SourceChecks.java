@@ -4,6 +4,7 @@ import static dev.lockstep.sync.PreflightChecks.mib;
 
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
+import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.topology.internal.Keyspace;
 import java.util.List;
@@ -37,12 +38,12 @@ final class SourceChecks {
         boolean makesRoom = used + backlog - evictable(server, used) <= limit;
         String seen = server.address() + " of the source uses " + mib(used) + " of " + mib(limit)
                 + " (maxmemory), and a copy makes it"
-                + " keep a backlog of " + mib(backlog) + " (repl-backlog-size): it would "
-                + (makesRoom ? "evict keys" : "refuse writes")
+                + " keep a backlog of " + mib(backlog) + " (repl-backlog-size): it "
+                + (makesRoom ? "would evict keys" : server.mayEvict() ? "may refuse writes" : "would refuse writes")
                 + (makesRoom || !server.mayEvict()
                         ? ""
                         : ", since its maxmemory-policy " + server.text("maxmemory_policy")
-                                + " finds too little to evict");
+                                + " may find too little to evict");
         long room = (limit - used) / 2;
         String advice = (room < LEAST_BACKLOG ? "Raise" : "Lower repl-backlog-size to " + (room >> 10) + "kb, or raise")
                 + " maxmemory to more than " + (((used + backlog) >> 20) + 1) + "mb";
@@ -55,7 +56,10 @@ final class SourceChecks {
                                 Weight.FAILS, seen, advice + ". To start all the same, add --ignore-source-memory"));
     }
 
-    /** How many bytes eviction can free. INFO only counts the keys that expire, so they are taken to be of average size. */
+    /**
+     * How many bytes eviction can free. INFO only counts the keys that expire, and they may be far smaller than the others. So they are
+     * taken to be of average size only if all keys expire, or the server already lives by evicting them.
+     */
     private static long evictable(ServerFacts server, long used) {
         if (!server.mayEvict()) {
             return 0;
@@ -67,7 +71,30 @@ final class SourceChecks {
         List<Keyspace> databases = Keyspace.of(server.info());
         long keys = databases.stream().mapToLong(Keyspace::keys).sum();
         long expiring = databases.stream().mapToLong(Keyspace::expires).sum();
-        return keys == 0 ? 0 : data / keys * expiring;
+        return keys == 0 || (expiring < keys && server.number("evicted_keys") == 0) ? 0 : data / keys * expiring;
+    }
+
+    /**
+     * Finds a primary whose history the target's copy does not know. Only a full copy can count which keys it lacks.
+     *
+     * @param found whether an earlier run has counted them, and refused
+     */
+    static Optional<Finding> loss(List<ServerFacts> servers, List<ShardRecord> copied, boolean found) {
+        List<String> known = copied.stream().map(ShardRecord::history).toList();
+        String advice = "To make the target equal to the source in any case, add --accept-loss";
+        return servers.stream()
+                .filter(server -> known.stream()
+                        .noneMatch(history -> history.equals(server.text("master_replid"))
+                                || history.equals(server.text("master_replid2"))))
+                .findFirst()
+                .filter(server -> found || !known.isEmpty())
+                .map(server -> found
+                        ? new Finding(Weight.FAILS, "An earlier sync found that the source has lost its data", advice)
+                        : new Finding(
+                                Weight.WARNING,
+                                server.address() + " of the source has a new history, so sync makes a full copy. It"
+                                        + " stops if the source has lost most of the keys, which this check cannot tell",
+                                advice));
     }
 
     /** A server that is not diskless saves the snapshot before it sends it. If it has replicas, the copy reads from those. */

@@ -25,7 +25,9 @@ class SourceChecksTest {
         "maxmemory:10000000 maxmemory_policy:volatile-lru, FAILS",
         "'maxmemory:10000000 maxmemory_policy:volatile-lru evicted_keys:5 db0:keys=1000,expires=0', FAILS",
         "'maxmemory:10000000 maxmemory_policy:volatile-ttl db0:keys=1000,expires=10', FAILS",
-        "'maxmemory:10000000 maxmemory_policy:volatile-ttl db0:keys=900,expires=0 db1:keys=100,expires=100', WARNING",
+        "'maxmemory:10000000 maxmemory_policy:volatile-ttl db0:keys=900,expires=0 db1:keys=100,expires=100', FAILS",
+        "'maxmemory:10000000 maxmemory_policy:volatile-ttl evicted_keys:5 db0:keys=900,expires=0 db1:keys=100,expires=100', WARNING",
+        "'maxmemory:10000000 maxmemory_policy:volatile-ttl db0:keys=900,expires=900', WARNING",
         "maxmemory:10000000 maxmemory_policy:volatile-lru evicted_keys:5 used_memory:9990000 repl_backlog_size:100000, WARNING",
         "maxmemory:10000000 maxmemory_policy:allkeys-lru evicted_keys:5 used_memory:9990000 repl_backlog_size:100000, WARNING",
         "maxmemory:10000000 maxmemory_policy:noeviction used_memory:9990000 repl_backlog_size:100000, FAILS"

@@ -43,6 +43,23 @@ class StandbyIT {
         }
     }
 
+    @Tag("long")
+    @Test
+    void aDryRunSaysThatItCannotJudgeASourceWithANewHistory() throws InterruptedException {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            SyncSettings settings = Copies.slow(source, target, spool);
+            Copies.fill(source, "order:", 10, 4);
+            Copies.inStep(settings, BOUND).close();
+            assertThat(settings.preflight().findings().toString()).doesNotContain("--accept-loss");
+
+            source.primary().restartEmpty();
+            Preflight preflight = settings.preflight();
+            assertThat(preflight.obstacles()).isEmpty();
+            assertThat(preflight.findings().toString()).contains("has a new history", "--accept-loss");
+        }
+    }
+
     @Test
     void nothingIsRemovedUntilTheLossIsAcceptedAndThatHoldsOnce() throws InterruptedException {
         try (LocalDeployment source = LocalRedis.standalone().start();
@@ -58,6 +75,8 @@ class StandbyIT {
             isRefused(settings.spool(spool.resolve("another")), "500 of the 2,000 keys");
             assertThat(target.primary().command("GET", "order:1")).isEqualTo("xxxx");
             assertThat(Copies.count(target, "order:")).isEqualTo(2_000);
+            assertThat(settings.preflight().obstacles().toString()).contains("has lost its data", "--accept-loss");
+            assertThat(settings.acceptLoss(true).preflight().obstacles()).isEmpty();
 
             try (Sync sync = Copies.inStep(settings.acceptLoss(true), BOUND)) {
                 SyncIT.assertEqual(source, target);
