@@ -37,7 +37,11 @@ public final class Equipment {
     private final List<String> release;
 
     /** @param logins the hashes of its passwords, or {@code nopass}; none if it is switched off */
-    private record User(Set<String> logins, Set<String> rights) {}
+    private record User(Set<String> logins, Set<String> rights) {
+        boolean admits(User other) {
+            return logins.contains("nopass") || logins.containsAll(other.logins);
+        }
+    }
 
     /**
      * Reads what a node has answered.
@@ -68,16 +72,15 @@ public final class Equipment {
 
     /** The users that can log in here, and with the same password not at {@code next}. */
     public List<String> usersLockedOutAt(Equipment next) {
-        return users(next, (here, there) -> !there.logins.containsAll(here.logins));
+        return users(next, (here, there) -> !there.admits(here));
     }
 
     /** The users that can log in at both, with different rights. None between releases, which spell the same rights differently. */
     public List<String> usersWithOtherRightsAt(Equipment next) {
         return users(
                 next,
-                (here, there) -> release.equals(next.release)
-                        && there.logins.containsAll(here.logins)
-                        && !there.rights.equals(here.rights));
+                (here, there) ->
+                        release.equals(next.release) && there.admits(here) && !there.rights.equals(here.rights));
     }
 
     private List<String> users(Equipment next, BiPredicate<User, User> differ) {

@@ -3,6 +3,7 @@ package dev.lockstep.topology;
 import dev.lockstep.topology.internal.AdminConnection;
 import dev.lockstep.topology.internal.InfoText;
 import io.lettuce.core.RedisCommandExecutionException;
+import io.lettuce.core.RedisException;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
@@ -12,6 +13,7 @@ import java.util.Map;
 import java.util.Set;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Compares the primary with each replica that may take over, for differences that applications would notice. */
 final class SuccessorCheck {
@@ -88,7 +90,7 @@ final class SuccessorCheck {
         String use = "it is connected now";
         try {
             idle.removeAll(connectedUsers(present.address));
-        } catch (RedisCommandExecutionException e) {
+        } catch (RedisException e) {
             idle.clear(); // any of them may be connected
             use = "it is not known whether it is connected now, since " + e.getMessage();
         }
@@ -104,9 +106,15 @@ final class SuccessorCheck {
         }
     }
 
-    private Set<String> connectedUsers(NodeAddress node) {
-        return USER.matcher(run.dataNode(node).ask("CLIENT", "LIST"))
-                .results()
+    /** Asks every shard, since a client of a cluster may connect to a primary only when it needs one of its keys. */
+    private Set<String> connectedUsers(NodeAddress old) {
+        Stream<NodeAddress> primaries = run.watcher().current().shards().stream()
+                .flatMap(shard -> Stream.ofNullable(shard.primary()))
+                .map(Node::address);
+        return Stream.concat(Stream.of(old), primaries)
+                .distinct()
+                .flatMap(node ->
+                        USER.matcher(run.dataNode(node).ask("CLIENT", "LIST")).results())
                 .map(found -> found.group(1))
                 .collect(Collectors.toSet());
     }

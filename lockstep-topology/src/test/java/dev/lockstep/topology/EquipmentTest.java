@@ -23,6 +23,8 @@ class EquipmentTest {
             assertThat(PRIMARY.usersLockedOutAt(with(there))).as(there).containsExactly("app");
         }
         assertThat(PRIMARY.usersLockedOutAt(with("user app on #3 #1 ~* +@all"))).isEmpty();
+        assertThat(PRIMARY.usersLockedOutAt(with("user app on nopass ~* +@all")))
+                .isEmpty();
         assertThat(PRIMARY.usersLockedOutAt(new Equipment(List.of(), SEVEN)))
                 .as("not told")
                 .isEmpty();

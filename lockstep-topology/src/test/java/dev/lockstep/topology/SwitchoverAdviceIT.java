@@ -143,6 +143,20 @@ class SwitchoverAdviceIT {
     }
 
     @Test
+    void a_user_who_is_connected_to_another_shard_stops_it() throws IOException {
+        try (LocalDeployment servers = LocalRedis.cluster().start();
+                Socket shop = connectionTo(servers.primary(16_383))) {
+            servers.primaries().forEach(node -> node.command("ACL", "SETUSER", "shop", "on", ">" + SECRET));
+            logIn(shop, "shop");
+            NodeAddress replica = at(servers.replicas(servers.primary(0)).get(0));
+            assertThat(catchThrowableOfType(
+                            SwitchoverException.class,
+                            () -> SentinelSwitchoverIT.switchTo(servers.uri(), replica, line -> {})))
+                    .hasMessageContainingAll("the user shop ", "it is connected now");
+        }
+    }
+
+    @Test
     void who_may_not_list_the_clients_of_a_cluster_is_not_stopped_if_the_users_are_alike() {
         try (LocalDeployment servers = LocalRedis.cluster().shards(1).start()) {
             assertThat(switchOver(withoutClientList(servers)).remarks()).isEmpty();
