@@ -59,6 +59,13 @@ class RestrictedUserIT {
     }
 
     @Test
+    void thoseForAClusterAreEnoughThere() throws IOException {
+        try (LocalDeployment cluster = LocalRedis.cluster().shards(1).start()) {
+            works(cluster, String.join(" ", code("spring.md", "+client|id").subList(0, 2)));
+        }
+    }
+
+    @Test
     void theCommandsThatAManagedServiceMustAllowAreEnough() throws IOException {
         worksUnrefused(code("is-it-for-you.md", "The client needs `").stream()
                 .map(command -> "+" + command.toLowerCase(Locale.ROOT).replace(' ', '|'))
@@ -67,21 +74,20 @@ class RestrictedUserIT {
 
     @Test
     void theLeastPermissionsAreEnough() throws IOException {
-        works(code("permissions.md", "**The client**").get(0).replace("\\", ""));
+        works(redis, code("permissions.md", "**The client**").get(0).replace("\\", ""));
     }
 
     private static void worksUnrefused(String permissions) {
         redis.primary().command("ACL", "LOG", "RESET");
-        works(permissions);
+        works(redis, permissions);
         assertThat(String.valueOf(redis.primary().command("ACL", "LOG"))).doesNotContain("ping");
     }
 
-    private static void works(String permissions) {
-        redis.primary()
-                .command(("ACL SETUSER app reset on >secret ~* &* +get +set +publish +subscribe +unsubscribe "
-                                + permissions)
-                        .split(" ", -1));
-        Applications.runner(redis)
+    private static void works(LocalDeployment servers, String permissions) {
+        String user =
+                "ACL SETUSER app reset on >secret ~* &* +get +set +publish +subscribe +unsubscribe " + permissions;
+        servers.dataNodes().forEach(node -> node.command(user.split(" ", -1)));
+        Applications.runner(servers)
                 .withPropertyValues("spring.data.redis.username=app", "spring.data.redis.password=secret")
                 .run(application -> {
                     StringRedisTemplate template = application.getBean(StringRedisTemplate.class);

@@ -7,6 +7,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import javax.sql.DataSource;
 import org.aopalliance.intercept.MethodInterceptor;
+import org.apache.commons.logging.LogFactory;
 import org.apache.ibatis.mapping.Environment;
 import org.apache.ibatis.session.defaults.DefaultSqlSessionFactory;
 import org.jspecify.annotations.Nullable;
@@ -64,7 +65,9 @@ final class ConnectionWatch implements BeanPostProcessor {
     public Object postProcessBeforeInitialization(Object bean, String name) {
         if (bean instanceof JdbcTemplate template && bean.getClass() == JdbcTemplate.class && isOfSpringBoot(name)) {
             DataSource pool = template.getDataSource();
-            return pool == null ? bean : new WatchedTemplate(template, pool, watched(pool));
+            return pool == null || NativeDetector.inNativeImage()
+                    ? bean
+                    : new WatchedTemplate(template, pool, watched(pool));
         }
         if (bean instanceof DataSourceTransactionManager transactions && transactions.getDataSource() != null) {
             transactions.setDataSource(watched(transactions.getDataSource()));
@@ -166,6 +169,9 @@ final class ConnectionWatch implements BeanPostProcessor {
             this.pool = pool;
             this.watched = watched;
             ReflectionUtils.shallowCopyFieldState(usual, this);
+            // The field is final, and has the name of this class. Applications switch on the log of SQL by Spring's
+            // name.
+            new DirectFieldAccessor(this).setPropertyValue("logger", LogFactory.getLog(JdbcTemplate.class));
         }
 
         @Override

@@ -1,5 +1,7 @@
 package dev.lockstep.spring.internal;
 
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -23,6 +25,9 @@ public final class ForeignVariables extends AbstractBindHandler {
 
     private static final ConfigurationPropertyName ALL = ConfigurationPropertyName.of("lockstep");
 
+    /** The starter binds its settings several times. */
+    private static final Set<ConfigurationPropertyName> WARNED = ConcurrentHashMap.newKeySet();
+
     public ForeignVariables(BindHandler next) {
         super(next);
     }
@@ -37,10 +42,12 @@ public final class ForeignVariables extends AbstractBindHandler {
             return super.onFailure(name, target, context, error);
         }
         if (!ALL.equals(name)) {
-            log.warn(
-                    "Lockstep ignores the environment variable for {}, which is a group of settings. If the"
-                            + " variable is meant for Lockstep, add the name of one setting to it",
-                    name);
+            if (WARNED.add(name)) {
+                log.warn(
+                        "Lockstep ignores the environment variable for {}, which is a group of settings. If the"
+                                + " variable is meant for Lockstep, add the name of one setting to it",
+                        name);
+            }
             return null;
         }
         // After a failure, the binder neither creates the defaults nor tells the other handlers that it has finished.
