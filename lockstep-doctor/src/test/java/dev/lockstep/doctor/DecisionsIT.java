@@ -238,7 +238,7 @@ class DecisionsIT extends InEachSetUp {
             LocalServer server = servers.primary();
             Path data = Patient.folderOf(server);
             Path obstacle = Files.createDirectories(data.resolve("dump.rdb"));
-            server.command("BGSAVE");
+            Patient.beginSave(server);
             String cure = cure(servers, "writes-refused");
             assertThat(cure).contains(data.toString());
             Files.delete(obstacle);

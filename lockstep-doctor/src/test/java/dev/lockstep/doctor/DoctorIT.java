@@ -128,7 +128,7 @@ class DoctorIT {
                     .resolve("dump.rdb");
             Files.deleteIfExists(snapshot);
             Files.createDirectories(snapshot.resolve("in-the-way"));
-            primary.command("BGSAVE");
+            Patient.beginSave(primary);
             await().atMost(BOUND)
                     .until(() -> String.valueOf(primary.command("INFO", "persistence"))
                             .contains("rdb_last_bgsave_status:err"));

@@ -67,6 +67,14 @@ final class Patient {
         });
     }
 
+    /** Waits for an earlier save, such as the snapshot for a replica: the server counts it until it has reaped the child. */
+    static void beginSave(LocalServer server) {
+        await().atMost(BOUND)
+                .pollDelay(Duration.ZERO)
+                .ignoreExceptionsMatching(e -> String.valueOf(e.getMessage()).contains("save already in progress"))
+                .until(() -> server.command("BGSAVE", "SCHEDULE") != null);
+    }
+
     static void set(LocalServer server, String name, String value) {
         assertThat(server.command("CONFIG", "SET", name, value)).isEqualTo("OK");
     }

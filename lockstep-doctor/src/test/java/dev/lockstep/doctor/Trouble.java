@@ -77,7 +77,7 @@ enum Trouble {
     NO_ROOM_ON_DISK("save-failed", at -> {
         at.snapshot().delete(); // Redis 6.2 has written one for its replicas
         assertThat(at.snapshot().mkdir()).isTrue(); // no snapshot can be renamed to this
-        at.primary().command("BGSAVE", "SCHEDULE");
+        Patient.beginSave(at.primary());
     }),
     DEAD_REPLICA(
             "replica-down", List.of(SENTINEL, CLUSTER), at -> at.otherReplica().kill()),
