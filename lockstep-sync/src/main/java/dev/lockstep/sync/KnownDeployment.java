@@ -5,6 +5,7 @@ import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.custody.ShardNumbers;
 import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.outlet.CopyNotes.Note;
 import dev.lockstep.sync.internal.outlet.CopyRecord;
 import dev.lockstep.sync.internal.outlet.CopyRegister;
 import dev.lockstep.sync.internal.outlet.DeploymentIdentity;
@@ -40,6 +41,11 @@ record KnownDeployment(
         CopyRegister.Listed listed) {
 
     private static final Logger LOG = LoggerFactory.getLogger(KnownDeployment.class);
+
+    /** Whether a copy into this server's deployment was stopped because its source had lost its data. */
+    static boolean notesLoss(ServerProbe first, OwnKeys own) throws RetryLaterException, InterruptedException {
+        return first.text("HGET", own.checkpoints(0), Note.LOST.name()) != null;
+    }
 
     static KnownDeployment look(Deployment deployment, Topology topology, EventLoopGroup loops, OwnKeys own)
             throws RetryLaterException, InterruptedException {

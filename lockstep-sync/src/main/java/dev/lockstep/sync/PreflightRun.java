@@ -5,7 +5,6 @@ import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.keywise.News;
-import dev.lockstep.sync.internal.outlet.CopyNotes.Note;
 import dev.lockstep.sync.internal.outlet.CopyRecord;
 import dev.lockstep.sync.internal.server.ExpiryTimes;
 import dev.lockstep.sync.internal.server.Replies;
@@ -150,7 +149,7 @@ final class PreflightRun {
                     if (targets.isEmpty()) {
                         owner = probe.text("GET", own().owner());
                         held = held(probe, memory);
-                        lost = probe.text("HGET", own().checkpoints(0), Note.LOST.name()) != null;
+                        lost = KnownDeployment.notesLoss(probe, own());
                     }
                     targets.add(probe.thoroughly(
                             NeededRights.ofTarget(slotOf(to, node), isSharded(), settings.existing(), own()),
