@@ -39,11 +39,7 @@ final class SourceChecks {
         String seen = server.address() + " of the source uses " + mib(used) + " of " + mib(limit)
                 + " (maxmemory), and a copy makes it"
                 + " keep a backlog of " + mib(backlog) + " (repl-backlog-size): it "
-                + (makesRoom ? "would evict keys" : server.mayEvict() ? "may refuse writes" : "would refuse writes")
-                + (makesRoom || !server.mayEvict()
-                        ? ""
-                        : ", since its maxmemory-policy " + server.text("maxmemory_policy")
-                                + " may find too little to evict");
+                + (makesRoom ? "would evict keys" : refusesWrites(server));
         long room = (limit - used) / 2;
         String advice = (room < LEAST_BACKLOG ? "Raise" : "Lower repl-backlog-size to " + (room >> 10) + "kb, or raise")
                 + " maxmemory to more than " + (((used + backlog) >> 20) + 1) + "mb";
@@ -54,6 +50,13 @@ final class SourceChecks {
                         ? new Finding(Weight.WARNING, seen, advice)
                         : new Finding(
                                 Weight.FAILS, seen, advice + ". To start all the same, add --ignore-source-memory"));
+    }
+
+    private static String refusesWrites(ServerFacts server) {
+        return server.mayEvict()
+                ? "may refuse writes, since its maxmemory-policy " + server.text("maxmemory_policy")
+                        + " may find too little to evict"
+                : "would refuse writes";
     }
 
     /**
@@ -80,6 +83,9 @@ final class SourceChecks {
      * @param found whether an earlier run has counted them, and refused
      */
     static Optional<Finding> loss(List<ServerFacts> servers, List<ShardRecord> copied, boolean found) {
+        if (copied.isEmpty() && !found) {
+            return Optional.empty();
+        }
         List<String> known = copied.stream().map(ShardRecord::history).toList();
         String advice = "To make the target equal to the source in any case, add --accept-loss";
         return servers.stream()
@@ -87,7 +93,6 @@ final class SourceChecks {
                         .noneMatch(history -> history.equals(server.text("master_replid"))
                                 || history.equals(server.text("master_replid2"))))
                 .findFirst()
-                .filter(server -> found || !known.isEmpty())
                 .map(server -> found
                         ? new Finding(Weight.FAILS, "An earlier sync found that the source has lost its data", advice)
                         : new Finding(
