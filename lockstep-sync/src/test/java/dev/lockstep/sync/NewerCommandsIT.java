@@ -212,8 +212,6 @@ class NewerCommandsIT {
                         (given.isBlank() ? other.embeddedServer() : other.serverBin(Path.of(given))).start()) {
             assumeTrue(Releases.knows(source, "HSETEX"));
             boolean keepsTimes = Releases.knows(target, "HPEXPIREAT");
-            // A copy that is behind reads a key again if the key gets a time and the target lacks it.
-            source.primary().command("HSET", "hash", "before", "0");
             SyncSettings settings = copy(source.primary().port(), target);
             try (Sync sync = Copies.inStep(settings, BOUND)) {
                 run(source.primary(), """
@@ -223,13 +221,20 @@ class NewerCommandsIT {
                         XSETID stream 5-5 ENTRIESADDED 4
                         HSETEX hash FNX PXAT 9999999999999 FIELDS 2 a 1 b 2
                         HPEXPIREAT hash 9999999999998 LT FIELDS 1 b""");
-                if (!keepsTimes) {
+                // No restart once times are applied: the next run would read the hash again, since it never saw their
+                // replies.
+                if (keepsTimes) {
+                    awaitEnd(source, target);
+                    Copies.awaitInStep(sync, BOUND);
+                } else {
                     assertStops(sync, "key 'hash'", "a hash", "--lose field-expiry");
                 }
             }
-            try (Sync sync = (keepsTimes ? settings : settings.lose("field-expiry")).start()) {
-                awaitEnd(source, target);
-                Copies.awaitInStep(sync, BOUND);
+            if (!keepsTimes) {
+                try (Sync sync = settings.lose("field-expiry").start()) {
+                    awaitEnd(source, target);
+                    Copies.awaitInStep(sync, BOUND);
+                }
             }
             assertThat(target.primary().command("HMGET", "hash", "a", "b")).isEqualTo(List.of("1", "2"));
             assertThat(target.primary().command("XPENDING", "stream", "g"))
