@@ -162,9 +162,14 @@ final class FactoryDeployment {
                 .map(ClientOptions::getSocketOptions)
                 .map(SocketOptions::getConnectTimeout)
                 .orElse(SocketOptions.DEFAULT_CONNECT_TIMEOUT_DURATION);
-        if (!connect.equals(SocketOptions.DEFAULT_CONNECT_TIMEOUT_DURATION)) {
+        if (isTyped(connect)) {
             to.connectTimeout(connect);
         }
+    }
+
+    @SuppressWarnings("ReferenceEquality") // the user's 10 s equal Lettuce's default, but are another object
+    private static boolean isTyped(Duration connectTimeout) {
+        return connectTimeout != SocketOptions.DEFAULT_CONNECT_TIMEOUT_DURATION;
     }
 
     private void tls(Deployment.Builder to) {

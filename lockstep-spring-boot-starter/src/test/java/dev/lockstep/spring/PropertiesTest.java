@@ -269,6 +269,13 @@ class PropertiesTest {
         assertThat(deployment("spring.data.redis.ssl.enabled=true").tls()).isNotNull();
     }
 
+    @Test
+    void aConnectTimeoutCountsAlsoIfItEqualsTheDefaultOfLettuce() {
+        assertThat(deployment("spring.data.redis.connect-timeout=10s").connectTimeout())
+                .isEqualTo(Duration.ofSeconds(10));
+        assertThat(deployment("spring.data.redis.timeout=10s").connectTimeout()).isEqualTo(Duration.ofSeconds(1));
+    }
+
     /** As Testcontainers and Docker Compose tell where the server is. */
     @Test
     void aServiceConnectionCounts() {
