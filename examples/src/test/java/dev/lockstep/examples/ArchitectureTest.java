@@ -56,7 +56,7 @@ class ArchitectureTest {
             "Watch Http",
             "topology nearcache sync drill doctor cli local",
             "TopologyWatcher Drill CopyDrill DatabaseDrill Sync Verify Observation Asker Deadline Flow NodeProxy"
-                    + " Certificates RepeatedComparison WatcherLoop TopologyMonitor Stalls Load LoadRun LoadProgress Restore FileCheck Backup BackupAge");
+                    + " Certificates RepeatedComparison WatcherLoop TopologyMonitor Load LoadRun LoadProgress Restore FileCheck Backup BackupAge");
 
     /** The drill draws only from a seed; sync draws keys of hashes, and names. */
     private static final Map<String, String> RANDOM = Map.of(
@@ -101,6 +101,8 @@ class ArchitectureTest {
                                 "io.netty.handler.ssl..", // in the signatures of Lettuce's settings of TLS
                                 "reactor.core..", // and of its providers of credentials
                                 "io.netty.util..", // and of its threads and timers
+                                "io.netty.bootstrap..", // and of its NettyCustomizer
+                                "io.netty.channel..",
                                 "org.slf4j..",
                                 "org.jspecify..",
                                 "java..",

@@ -118,7 +118,7 @@ public final class Lockstep implements AutoCloseable {
         session = new View<>(core, core.policy.readingReplicas(false), StringCodec.UTF8);
         watcher.addListener((before, after) -> follow(after));
         follow(watcher.current());
-        scheduler.every(TimeUnit.SECONDS.toNanos(1), () -> pubSubs.beat(scheduler.now()));
+        scheduler.every(TimeUnit.SECONDS.toNanos(1), pubSubs::beat);
     }
 
     private void follow(Topology topology) {

@@ -138,7 +138,7 @@ public final class Deployment {
         return settings.socketTimeout;
     }
 
-    /** How long one attempt to connect may take, handshake included; default 1 s. */
+    /** How long a server may take to accept a connection, and again to answer its handshake; default 1 s. */
     public Duration connectTimeout() {
         return settings.connectTimeout;
     }

@@ -13,13 +13,11 @@ import org.jspecify.annotations.Nullable;
 
 /**
  * A Lettuce client on threads that the application owns. The application's tracing sees none of its commands, and its metrics only those
- * that are passed on: most of these commands are not the application's.
+ * that are passed on: most of these commands are not the application's. The connect timeout of its options also bounds each handshake.
  */
 public class LentClient extends RedisClient {
 
     private static final long CLOSING_MILLIS = 2000;
-
-    private final ClientResources given;
 
     /** @param passOn turns the application's latency recorder into this client's */
     protected LentClient(ClientResources given, UnaryOperator<CommandLatencyRecorder> passOn) {
@@ -30,22 +28,19 @@ public class LentClient extends RedisClient {
     protected LentClient(
             ClientResources given, UnaryOperator<CommandLatencyRecorder> passOn, @Nullable Delay reconnect) {
         super(own(given, passOn, reconnect), new RedisURI());
-        this.given = given;
     }
 
-    /** The given resources if nothing differs. Otherwise a copy, whose shutdown leaves the application's threads running. */
+    /** A copy, whose shutdown leaves the application's threads running. */
     private static ClientResources own(
             ClientResources resources, UnaryOperator<CommandLatencyRecorder> passOn, @Nullable Delay reconnect) {
         CommandLatencyRecorder recorder = resources.commandLatencyRecorder();
-        if (!resources.tracing().isEnabled() && !recorder.isEnabled() && reconnect == null) {
-            return resources;
-        }
         ClientResources.Builder own = resources
                 .mutate()
                 // Set explicitly, so that only the application shuts them down.
                 .eventLoopGroupProvider(resources.eventLoopGroupProvider())
                 .eventExecutorGroup(resources.eventExecutorGroup())
                 .timer(resources.timer())
+                .nettyCustomizer(HandshakeLimit.before(resources.nettyCustomizer()))
                 .tracing(Tracing.disabled())
                 .commandLatencyRecorder(recorder.isEnabled() ? passOn.apply(recorder) : recorder);
         return (reconnect == null ? own : own.reconnectDelay(reconnect)).build();
@@ -58,10 +53,6 @@ public class LentClient extends RedisClient {
                 .thenCompose(begun -> super.shutdownAsync(quietPeriod, timeout, unit))
                 .orTimeout(unit.toMillis(timeout) + CLOSING_MILLIS, TimeUnit.MILLISECONDS)
                 .exceptionally(failure -> null)
-                .thenRun(() -> {
-                    if (getResources() != given) {
-                        getResources().shutdown(0, 0, unit);
-                    }
-                });
+                .thenRun(() -> getResources().shutdown(0, 0, unit));
     }
 }

@@ -5,7 +5,6 @@ import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
 import java.util.function.Consumer;
-import java.util.function.LongSupplier;
 import java.util.function.LongUnaryOperator;
 
 /**
@@ -23,7 +22,6 @@ final class MonitorPace implements Pace {
     private static final long REST_PER_NODE = Duration.ofMillis(50).toNanos();
 
     private final long heartbeat;
-    private final LongSupplier stalled;
     private final Consumer<NodeReport> reports;
 
     private List<LongUnaryOperator> resting = new ArrayList<>();
@@ -35,10 +33,8 @@ final class MonitorPace implements Pace {
     private long roundAt;
     private boolean outdated;
 
-    /** @param stalled see {@link Stalls#total} */
-    MonitorPace(Duration heartbeat, LongSupplier stalled, Consumer<NodeReport> reports, long now) {
+    MonitorPace(Duration heartbeat, Consumer<NodeReport> reports, long now) {
         this.heartbeat = heartbeat.toNanos();
-        this.stalled = stalled;
         this.reports = reports;
         this.wholeDue = now;
         this.turnAt = now;
@@ -68,12 +64,6 @@ final class MonitorPace implements Pace {
     @Override
     public long nextPoll(long last, long interval) {
         return last - Math.floorMod(last, interval) + interval;
-    }
-
-    /** A stall of this process is no fault of the servers. If they counted as late, the urgent polls would prolong the stall. */
-    @Override
-    public long excused() {
-        return stalled.getAsLong();
     }
 
     @Override

@@ -4,7 +4,6 @@ import io.lettuce.core.metrics.CommandLatencyRecorder;
 import io.lettuce.core.resource.ClientResources;
 import io.lettuce.core.resource.NettyCustomizer;
 import io.lettuce.core.resource.Transports;
-import io.netty.util.concurrent.EventExecutorGroup;
 import java.util.concurrent.TimeUnit;
 
 /**
@@ -14,13 +13,12 @@ import java.util.concurrent.TimeUnit;
 public final class NetworkThreads implements AutoCloseable {
 
     private final ClientResources resources;
-    private final EventExecutorGroup eventLoops;
 
     private NetworkThreads(ClientResources.Builder plan) {
         resources =
                 plan.commandLatencyRecorder(CommandLatencyRecorder.disabled()).build();
         // Allocated here, so that there is no last client.
-        eventLoops = resources.eventLoopGroupProvider().allocate(Transports.eventLoopGroupClass());
+        resources.eventLoopGroupProvider().allocate(Transports.eventLoopGroupClass());
     }
 
     /** As many threads as Lettuce takes for an application. */
@@ -43,10 +41,6 @@ public final class NetworkThreads implements AutoCloseable {
 
     public ClientResources resources() {
         return resources;
-    }
-
-    EventExecutorGroup eventLoops() {
-        return eventLoops;
     }
 
     /** Ends whatever may still want to run something on an event loop. */

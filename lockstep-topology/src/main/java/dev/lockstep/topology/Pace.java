@@ -28,11 +28,6 @@ interface Pace {
         }
 
         @Override
-        public long excused() {
-            return 0;
-        }
-
-        @Override
         public void wantMaps(Collection<NodeProbe> probes, boolean changed, long now) {
             for (NodeProbe probe : probes) {
                 if (now - probe.mapAskedAt() >= MAP_POLL) {
@@ -67,9 +62,6 @@ interface Pace {
 
     /** When the poll after one at {@code last} is due. */
     long nextPoll(long last, long interval);
-
-    /** The nanoseconds so far that do not count towards the timeouts of polls. */
-    long excused();
 
     /**
      * Marks the nodes of a Redis Cluster whose next poll includes the slot map.

@@ -1,6 +1,5 @@
 package dev.lockstep.topology;
 
-import io.lettuce.core.RedisClient;
 import java.util.concurrent.Executor;
 import java.util.function.LongSupplier;
 
@@ -14,8 +13,8 @@ import java.util.function.LongSupplier;
  */
 record ProbeContext(
         Deployment deployment,
-        RedisClient client,
-        RedisClient sentinelClient,
+        AsyncClient client,
+        AsyncClient sentinelClient,
         Executor owner,
         LongSupplier clock,
         HistoryGraph histories,

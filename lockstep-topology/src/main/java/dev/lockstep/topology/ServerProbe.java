@@ -1,6 +1,7 @@
 package dev.lockstep.topology;
 
 import dev.lockstep.topology.internal.NoAnswer;
+import dev.lockstep.topology.internal.Patience;
 import io.lettuce.core.RedisConnectionException;
 import io.lettuce.core.api.StatefulConnection;
 import java.util.concurrent.CompletableFuture;
@@ -12,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * Polls one server on its own connection, one poll at a time. {@code C} is the type of the connection, {@code A} that of an answer.
  *
  * <p>Belongs to the watcher's thread and never waits. A server that is frozen or behind a half-open socket is marked unreachable
- * after the socket timeout, and gets a new connection after the connect timeout.
+ * after the socket timeout, and gets a new connection after the connect timeout. Both are counted with {@link Patience}.
  */
 abstract class ServerProbe<C extends StatefulConnection<String, String>, A> implements ProbeConnection.Events<C> {
 
@@ -21,11 +22,12 @@ abstract class ServerProbe<C extends StatefulConnection<String, String>, A> impl
     final ProbeConnection<C> link;
     private final ConnectionStyle style;
 
-    /** Identifies the poll that is under way; null between polls. */
-    private @Nullable Object poll;
+    /** The answer to the poll that is under way; null between polls. */
+    private @Nullable CompletableFuture<A> poll;
 
     private long polledAt;
-    private long excusedBeforePoll;
+    private boolean slow;
+    private long slowSince;
     private boolean pollNow;
     private boolean tried;
     private @Nullable Problem problem = Problem.late(Node.NOT_ASKED);
@@ -60,42 +62,72 @@ abstract class ServerProbe<C extends StatefulConnection<String, String>, A> impl
             return due;
         }
         if (poll != null) {
-            return checkDelay(now);
+            return checkDelay(poll, connection, now);
         }
         long next = context.pace().nextPoll(polledAt, interval);
         if (pollNow || now - next >= 0) {
-            Object mine = new Object();
-            poll = mine;
             polledAt = now;
-            excusedBeforePoll = context.pace().excused();
             pollNow = false;
-            CompletableFuture<A> unused = ask(connection, now, urgent)
-                    .whenComplete((answer, failure) -> context.owner().execute(() -> ended(mine, answer, failure)));
-            return now + context.socketTimeout();
+            slow = false;
+            CompletableFuture<A> mine = ask(connection, now, urgent);
+            poll = mine;
+            CompletableFuture<A> unused =
+                    mine.whenComplete((answer, failure) -> whileUnderWay(mine, () -> ended(answer, failure)));
+            return now + context.socketTimeout() / 2;
         }
         return context.pace().rest(next, later -> duty(later, interval, urgent));
     }
 
-    private long checkDelay(long now) {
-        long since = polledAt + context.pace().excused() - excusedBeforePoll;
-        long suspicious = since + context.socketTimeout();
-        long hopeless = since + Math.max(context.connectTimeout(), 2 * context.socketTimeout());
-        if (now >= hopeless) {
-            link.drop(new RedisConnectionException(NoAnswer.LATE));
-            return now;
+    /** Counting costs the event loop wake-ups, so it begins only for a poll that has used half of its time. */
+    private long checkDelay(CompletableFuture<A> mine, C connection, long now) {
+        long slowAt = polledAt + context.socketTimeout() / 2;
+        if (now < slowAt) {
+            return slowAt;
         }
-        if (now >= suspicious) {
-            failed(Problem.late(
-                    "no answer within " + context.deployment().socketTimeout().toMillis() + " ms"));
-            return hopeless;
+        if (!slow) {
+            slow = true;
+            slowSince = now;
+            countSilence(mine, connection);
         }
-        return suspicious;
+        long blockedAt = slowSince + hopelessAfter() + Patience.LONGEST_STALL;
+        if (now < blockedAt) {
+            return blockedAt;
+        }
+        giveUp(); // the next connection may get another event loop
+        return now;
     }
 
-    private void ended(Object mine, @Nullable A answer, @Nullable Throwable failure) {
-        if (poll != mine) {
-            return;
-        }
+    private void countSilence(CompletableFuture<A> mine, C connection) {
+        AsyncClient client = style.sentinel() ? context.sentinelClient() : context.client();
+        Patience.Reader reader = Patience.on(client.eventLoopOf(connection));
+        Problem late = Problem.late(
+                "no answer within " + context.deployment().socketTimeout().toMillis() + " ms");
+        Patience.expect(mine, context.socketTimeout() / 2, reader, () -> {
+            whileUnderWay(mine, () -> failed(late));
+            Patience.expect(
+                    mine, hopelessAfter() - context.socketTimeout(), reader, () -> whileUnderWay(mine, this::giveUp));
+        });
+    }
+
+    private long hopelessAfter() {
+        return Math.max(context.connectTimeout(), 2 * context.socketTimeout());
+    }
+
+    private void giveUp() {
+        link.drop(new RedisConnectionException(NoAnswer.LATE));
+    }
+
+    /** Runs the action on the watcher's thread, unless that poll has ended by then. Any thread may call this. */
+    @SuppressWarnings("ReferenceEquality") // each poll has its own future
+    private void whileUnderWay(CompletableFuture<A> mine, Runnable action) {
+        context.owner().execute(() -> {
+            if (poll == mine) {
+                action.run();
+            }
+        });
+    }
+
+    private void ended(@Nullable A answer, @Nullable Throwable failure) {
         poll = null;
         if (answer != null) {
             answered(answer);

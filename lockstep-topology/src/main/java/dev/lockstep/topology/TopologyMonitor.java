@@ -15,14 +15,12 @@ public final class TopologyMonitor implements AutoCloseable {
     private static final Duration LINGER = Duration.ofMillis(10);
 
     private final NetworkThreads network;
-    private final Stalls stalls;
     private final WatcherLoop loop = new WatcherLoop(LINGER);
     private final List<TopologyWatcher> watchers = new CopyOnWriteArrayList<>();
 
     /** @param network stays the caller's to close, after this monitor */
     public TopologyMonitor(NetworkThreads network) {
         this.network = network;
-        this.stalls = new Stalls(network.eventLoops());
         loop.start();
     }
 
@@ -32,7 +30,7 @@ public final class TopologyMonitor implements AutoCloseable {
      * @param reports takes each answer of a data node, on the monitor's thread; must not block
      */
     public TopologyWatcher watch(Deployment deployment, Consumer<NodeReport> reports) {
-        Pace pace = new MonitorPace(deployment.heartbeat(), stalls::total, reports, System.nanoTime());
+        Pace pace = new MonitorPace(deployment.heartbeat(), reports, System.nanoTime());
         TopologyWatcher watcher = TopologyWatcher.onSharedLoop(deployment, network.resources(), pace, loop);
         watchers.add(watcher);
         return watcher;
@@ -41,7 +39,6 @@ public final class TopologyMonitor implements AutoCloseable {
     /** Ends the thread, and closes all watchers. */
     @Override
     public void close() {
-        stalls.close();
         loop.close();
         watchers.forEach(TopologyWatcher::close);
     }

@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.Patience;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.codec.StringCodec;
@@ -11,7 +12,6 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.LongSupplier;
@@ -35,9 +35,9 @@ public final class TopologyWatcher implements AutoCloseable {
     private final Deployment deployment;
     private final Pace pace;
     private final LongSupplier clock;
-    private final RedisClient client;
+    private final AsyncClient client;
     /** With options of its own, since sentinels may have other certificates. */
-    private final RedisClient sentinelClient;
+    private final AsyncClient sentinelClient;
 
     private final HistoryGraph histories = new HistoryGraph();
     private final NodeAliases names = new NodeAliases();
@@ -102,8 +102,8 @@ public final class TopologyWatcher implements AutoCloseable {
     /**
      * Watches a deployment; returns once its primary is verified, in a Redis Cluster the primary of every shard that can be
      * reached within a connect timeout: shards without one and slots without a shard are published as such. Where trying
-     * again can help, it is tried again for as long as a call may take: a failover may be under way, and a new JVM with
-     * little processor time needs seconds to load its classes.
+     * again can help, it is tried again for as long as a call may take: a failover may be under way. See
+     * {@link #awaitPrimary()} for how that time is counted.
      *
      * @param resources Lettuce's threads; stay the caller's to shut down, after this watcher
      * @param clock monotonic nanoseconds
@@ -141,17 +141,28 @@ public final class TopologyWatcher implements AutoCloseable {
     }
 
     /**
-     * Waits until there has been a verified primary.
+     * Waits until there has been a verified primary. Time in which this process stalls does not count: a new JVM with a tenth of a
+     * core needs most of a minute to load its classes.
      *
      * @throws TopologyException if there is none within the time that a call may take, with what each server answered
      */
     public void awaitPrimary() {
+        awaitPrimary(Patience.LONGEST_STALL);
+    }
+
+    void awaitPrimary(long longestStall) {
         try {
-            first.get(deployment.timeout().toMillis(), TimeUnit.MILLISECONDS);
+            if (!Patience.await(first, TimeUnit.NANOSECONDS.convert(deployment.timeout()), this::round, longestStall)) {
+                seat.execute(
+                        () -> first.completeExceptionally(shards.diagnosis().exception()));
+            }
         } catch (TimeoutException e) {
-            seat.execute(() -> first.completeExceptionally(shards.diagnosis().exception()));
-        } catch (ExecutionException e) {
-            // thrown below, with the caller's stack
+            first.completeExceptionally(new TopologyException(
+                    TopologyException.Kind.UNREACHABLE,
+                    "No verified primary for " + deployment
+                            + ". A thread of this process that reads the servers' answers"
+                            + " has stood still for " + TimeUnit.NANOSECONDS.toSeconds(longestStall)
+                            + " s. Give the process more processor time, and do not block Lettuce's threads"));
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new TopologyException(TopologyException.Kind.UNREACHABLE, "Interrupted while connecting");
@@ -166,6 +177,12 @@ public final class TopologyWatcher implements AutoCloseable {
         if (failure instanceof TopologyException known) {
             throw new TopologyException(known.kind(), String.valueOf(known.getMessage()));
         }
+    }
+
+    /** A future that is done when each thread of this watcher has run a task. */
+    private CompletableFuture<?> round() {
+        return CompletableFuture.allOf(
+                CompletableFuture.runAsync(() -> {}, seat), client.round(), sentinelClient.round());
     }
 
     /** The latest topology, offsets included. */

@@ -6,9 +6,12 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
+import io.lettuce.core.resource.Transports;
+import io.netty.channel.EventLoopGroup;
 import java.time.Duration;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -23,6 +26,10 @@ class TopologyMonitorIT {
                 .heartbeat(Duration.ofMillis(100))
                 .socketTimeout(Duration.ofMillis(1_500))
                 .build();
+    }
+
+    private static EventLoopGroup eventLoops(NetworkThreads network) {
+        return network.resources().eventLoopGroupProvider().allocate(Transports.eventLoopGroupClass());
     }
 
     private static boolean answers(TopologyWatcher watcher) {
@@ -64,7 +71,7 @@ class TopologyMonitorIT {
             watcher.addListener((before, after) -> changes.add(after));
 
             AtomicInteger stalled = new AtomicInteger(2);
-            network.eventLoops()
+            eventLoops(network)
                     .forEach(thread -> thread.submit(() -> {
                         Thread.sleep(3_500); // longer than the time after which a probe gives its connection up
                         return stalled.decrementAndGet();
@@ -74,6 +81,27 @@ class TopologyMonitorIT {
             until("answers again", () -> reports.get() > before + 2);
 
             assertThat(changes).isEmpty();
+        }
+    }
+
+    @Test
+    void a_caller_learns_that_blocked_threads_and_not_the_servers_keep_it_waiting() {
+        CompletableFuture<Void> goOn = new CompletableFuture<>();
+        try (LocalDeployment servers = LocalRedis.standalone().start();
+                NetworkThreads network = NetworkThreads.start(2);
+                TopologyMonitor monitor = new TopologyMonitor(network)) {
+            eventLoops(network).forEach(thread -> thread.execute(goOn::join));
+            try {
+                TopologyWatcher watcher = monitor.watch(of(servers), report -> {});
+
+                assertThatThrownBy(
+                                () -> watcher.awaitPrimary(Duration.ofSeconds(1).toNanos()))
+                        .isInstanceOf(TopologyException.class)
+                        .hasMessageContaining("has stood still for 1 s")
+                        .hasMessageNotContaining("Check the addresses");
+            } finally {
+                goOn.complete(null);
+            }
         }
     }
 

@@ -20,6 +20,11 @@ public interface Dispatcher {
     /** Takes the command, and later completes it exactly once. If this method throws, the command fails at once. */
     void dispatch(RedisCommand<?, ?, ?> command);
 
+    /** The exception for a command that is still open well after its timeout; null if Lettuce's own, that of a read, fits. */
+    default @Nullable RuntimeException overdue(RedisCommand<?, ?, ?> command) {
+        return null;
+    }
+
     /** The remote endpoint of every span, since a span begins before the node is chosen. Null for no spans. */
     default @Nullable SocketAddress peer() {
         return null;

@@ -29,7 +29,6 @@ import org.jspecify.annotations.Nullable;
 public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implements StatefulRedisConnection<K, V> {
     /* The "implements" is needed, since Lettuce's pools see only the interfaces that the class itself names. */
 
-    private static final long BACKSTOP_MILLIS = 1000;
     private static final Duration FOR_EVER = Duration.ofDays(3650);
 
     private final Dispatcher dispatcher;
@@ -59,13 +58,13 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
         this.dispatcher = dispatcher;
     }
 
-    /** The synchronous API waits a little longer than the call's timeout, since the call's own exception says more. */
+    /** For how long the synchronous API waits at first: see {@link WaitedCommand#await}. */
     private TimeoutOptions backstop() {
         return TimeoutOptions.builder()
                 .timeoutSource(new TimeoutOptions.TimeoutSource() {
                     @Override
                     public long getTimeout(RedisCommand<?, ?, ?> command) {
-                        return limit().toMillis() + BACKSTOP_MILLIS;
+                        return limit().toMillis() + 1; // never zero, which means no limit
                     }
                 })
                 .timeoutCommands()
@@ -84,6 +83,12 @@ public final class Facade<K, V> extends StatefulRedisConnectionImpl<K, V> implem
         if (dispatcher != null) { // Lettuce's constructor calls this, too
             dispatcher.timeout(limit());
         }
+    }
+
+    /** See {@link Dispatcher#overdue}. */
+    @Nullable
+    RuntimeException overdue(RedisCommand<?, ?, ?> command) {
+        return dispatcher.overdue(command);
     }
 
     @Override

@@ -33,7 +33,7 @@ import org.jspecify.annotations.Nullable;
 public final class Call {
 
     private static final String BLOCKED_LOOP =
-            "Unless this JVM is overloaded, a callback of an asynchronous or reactive call"
+            "Unless this JVM is overloaded or was paused, a callback of an asynchronous or reactive call"
                     + " blocks that thread. Move what blocks to another one, by thenApplyAsync or publishOn(Schedulers.boundedElastic())";
 
     /* UNSENT -> SENT when the event loop is about to write the call, SENT -> UNSENT when a lane takes it back, any state -> ENDED

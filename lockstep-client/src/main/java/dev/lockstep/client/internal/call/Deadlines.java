@@ -5,6 +5,7 @@ import dev.lockstep.client.internal.runtime.Scheduler;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicReferenceArray;
 import org.jspecify.annotations.Nullable;
 
@@ -12,7 +13,7 @@ import org.jspecify.annotations.Nullable;
  * All open calls, so that each one ends at its deadline, wherever it waits.
  *
  * <p>Any thread may add calls, and one timer thread sweeps. A sweep every few milliseconds costs less than a timer for each call,
- * since most calls have ended before a sweep sees them.
+ * since most calls have ended before a sweep sees them. The sweeps stop while no call is open.
  */
 public final class Deadlines {
     /* New calls form stacks that are linked through the calls themselves. A sweep takes each stack whole, and moves the calls that are
@@ -28,6 +29,8 @@ public final class Deadlines {
     private final Runnable afterExpiry;
 
     private final AtomicReferenceArray<@Nullable Call> newest = new AtomicReferenceArray<>(STRIPES);
+
+    private final AtomicBoolean sweepPlanned = new AtomicBoolean();
 
     @GuardedBy("this")
     private final List<Call> open = new ArrayList<>();
@@ -71,14 +74,24 @@ public final class Deadlines {
             before = newest.get(stripe);
             first.addedBefore = before;
         } while (!newest.compareAndSet(stripe, before, last));
+        sweepSoon();
+    }
+
+    private void sweepSoon() {
+        if (!sweepPlanned.get() && sweepPlanned.compareAndSet(false, true)) {
+            scheduler.later(SWEEP, this::sweep);
+        }
     }
 
     /** Ends the calls that are due before the next sweep, so that none outlives its deadline. */
-    public void sweep() {
+    private void sweep() {
+        sweepPlanned.set(false); // before it looks, so that a call which it misses plans the next sweep
         long now = scheduler.now();
         List<Call> due = new ArrayList<>();
         synchronized (this) {
-            gather();
+            if (gather() || !open.isEmpty()) { // while calls keep coming, that spares their callers the timer
+                sweepSoon();
+            }
             open.removeIf(call -> {
                 boolean done = isDone(call);
                 if (!done && call.deadline - now <= Math.min(SWEEP, call.policy.timeoutNanos() / 2)) {
@@ -122,10 +135,13 @@ public final class Deadlines {
         return done;
     }
 
+    /** Returns whether a call was added since the last time. */
     @GuardedBy("this")
-    private void gather() {
+    private boolean gather() {
+        boolean added = false;
         for (int i = 0; i < STRIPES; i++) {
             for (Call call = newest.getAndSet(i, null); call != null; ) {
+                added = true;
                 if (!isDone(call)) {
                     open.add(call);
                 }
@@ -134,5 +150,6 @@ public final class Deadlines {
                 call = older;
             }
         }
+        return added;
     }
 }

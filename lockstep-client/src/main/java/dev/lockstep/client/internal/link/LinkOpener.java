@@ -6,6 +6,7 @@ import dev.lockstep.client.internal.runtime.Environment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.internal.InfoText;
+import dev.lockstep.topology.internal.Patience;
 import io.lettuce.core.RedisLoadingException;
 import io.lettuce.core.protocol.AsyncCommand;
 import io.lettuce.core.protocol.Command;
@@ -14,6 +15,7 @@ import java.nio.ByteBuffer;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -125,17 +127,29 @@ public final class LinkOpener {
         return reply;
     }
 
-    /** Closes the connection if the step fails, or takes longer than the connect timeout. */
+    /** Closes the connection if the step fails, or if the server does not answer within the connect timeout. */
     private <T> CompletionStage<T> inTime(Connection connection, CompletableFuture<T> step) {
-        environment.scheduler().later(environment.deployment().connectTimeout().toNanos(), () -> {
-            if (!step.isDone()) {
-                step.completeExceptionally(new TimeoutException("it does not answer in time"));
-            }
-        });
+        Patience.expect(
+                step,
+                environment.deployment().connectTimeout().toNanos(),
+                (nanos, next) -> environment.scheduler().later(nanos, () -> {
+                    if (!step.isDone()) {
+                        onEventLoop(connection, next, step);
+                    }
+                }),
+                () -> step.completeExceptionally(new TimeoutException("it does not answer in time")));
         return step.whenComplete((done, failure) -> {
             if (failure != null) {
                 connection.drop();
             }
         });
+    }
+
+    private static void onEventLoop(Connection connection, Runnable action, CompletableFuture<?> step) {
+        try {
+            connection.execute(action);
+        } catch (RejectedExecutionException | IllegalStateException lost) {
+            step.completeExceptionally(lost);
+        }
     }
 }

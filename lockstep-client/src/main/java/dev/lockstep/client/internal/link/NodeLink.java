@@ -5,6 +5,7 @@ import dev.lockstep.client.internal.runtime.Connection;
 import dev.lockstep.client.internal.runtime.Scheduler;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.internal.Patience;
 import io.lettuce.core.protocol.RedisCommand;
 import java.util.ArrayDeque;
 import java.util.ArrayList;
@@ -71,6 +72,8 @@ public final class NodeLink implements Call.Carrier {
     private final ArrayDeque<Attempt> inFlight = new ArrayDeque<>();
     private final List<Attempt> brokenOff = new ArrayList<>();
     private long lastReadAt;
+    private long sweptAt;
+    private long silence;
     private boolean sweeping;
     private boolean silent;
     private boolean retiring;
@@ -85,6 +88,7 @@ public final class NodeLink implements Call.Carrier {
         this.socketTimeoutNanos = socketTimeoutNanos;
         this.scheduler = scheduler;
         this.lastReadAt = scheduler.now();
+        this.sweptAt = lastReadAt;
     }
 
     /** Sets the connection's hooks. Must come before the first send. */
@@ -283,14 +287,18 @@ public final class NodeLink implements Call.Carrier {
         sweeping = false;
         Attempt oldest = inFlight.peekFirst();
         if (oldest == null || dead) {
+            silence = 0;
             return;
         }
         long now = scheduler.now();
         // A long reply that is still coming in is no silence.
         long age = Math.min(now - oldest.sentAt, now - lastReadAt);
-        if (age > socketTimeoutNanos) {
+        // Nor is a stall of this process, which delays the sweep.
+        silence = Math.min(age, silence + Math.min(now - sweptAt, Patience.STEP));
+        sweptAt = now;
+        if (silence > socketTimeoutNanos) {
             silent = true;
-            traffic.silent(this, age);
+            traffic.silent(this, silence);
             if (retiring && now - retiresAt >= 0) {
                 close();
             }

@@ -49,7 +49,6 @@ public final class ClientCore {
         this.policy = new Policy(
                 Freshness.PRIMARY, false, timeout, Confirmation.NONE, RepairPolicy.REPORT, onRollback, floors);
         this.blockingCommands = new BlockingCommands(path(policy.onRollback(OnRollback.REPORT), StringCodec.UTF8));
-        environment.scheduler().every(Deadlines.SWEEP, deadlines::sweep);
     }
 
     public long now() {

@@ -1,6 +1,7 @@
 package dev.lockstep.client.internal.path;
 
 import dev.lockstep.client.NotSentException;
+import dev.lockstep.client.OutcomeUnknownException;
 import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.call.Deadlines;
 import dev.lockstep.client.internal.call.Policy;
@@ -88,6 +89,15 @@ public final class CommandPath {
             throw refusal;
         }
         return refusal;
+    }
+
+    /** See {@code Dispatcher.overdue}. */
+    static @Nullable RuntimeException overdue(RedisCommand<?, ?, ?> command) {
+        return CommandTraits.of(command).isRead()
+                ? null
+                : new OutcomeUnknownException(
+                        command.getType()
+                                + " was not answered within its timeout. It may have been executed: read the key before repeating it");
     }
 
     /** Submits the command, or fails it if that is not possible. */

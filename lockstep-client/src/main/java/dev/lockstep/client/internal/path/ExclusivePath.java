@@ -150,6 +150,11 @@ public final class ExclusivePath implements Dispatcher {
     }
 
     @Override
+    public @Nullable RuntimeException overdue(RedisCommand<?, ?, ?> command) {
+        return CommandPath.overdue(command);
+    }
+
+    @Override
     public SocketAddress peer() {
         return InetSocketAddress.createUnresolved(address.host(), address.port());
     }

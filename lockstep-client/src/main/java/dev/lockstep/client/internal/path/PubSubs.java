@@ -35,7 +35,9 @@ public final class PubSubs {
     private static final Logger log = LoggerFactory.getLogger(PubSubs.class);
 
     private static final int ANY_SLOT = -1;
-    private static final long PING_EVERY = TimeUnit.SECONDS.toNanos(2);
+
+    /** Beats are counted instead of seconds, so that a pause of this process is no silence of the server. */
+    private static final int BEATS_PER_PING = 2;
 
     private final Deployment deployment;
     private final PubSubClient client;
@@ -55,7 +57,7 @@ public final class PubSubs {
 
         // Confined to the timer thread.
         private @Nullable Future<String> ping;
-        private long pingedAt;
+        private int beatsSincePing;
 
         Following(int slot, RedisURI uri, FollowingPubSub<?, ?> connection, ShardRoute shard) {
             this.slot = slot;
@@ -65,9 +67,9 @@ public final class PubSubs {
         }
 
         /** Sends a PING if one is due. False if the last one got no reply, although the server answers the topology's probes. */
-        boolean beat(long now) {
+        boolean beat() {
             Future<String> last = ping;
-            if (last != null && now - pingedAt < PING_EVERY) {
+            if (last != null && ++beatsSincePing < BEATS_PER_PING) {
                 return true;
             }
             boolean silent = last != null && !last.isDone();
@@ -76,7 +78,7 @@ public final class PubSubs {
                 return false;
             }
             if (!silent && connection.isOpen()) {
-                pingedAt = now;
+                beatsSincePing = 0;
                 ping = connection.ping();
             }
             return true;
@@ -183,16 +185,16 @@ public final class PubSubs {
 
     /**
      * Reconnects the connections that have gone silent. A connection that only listens does not notice that a firewall or a load
-     * balancer has dropped it. One thread must call this method periodically.
+     * balancer has dropped it. One thread must call this method once a second.
      */
-    public void beat(long now) {
+    public void beat() {
         for (Following following : open) {
             try {
                 KeyEvents<?, ?> events = following.events;
                 if (events != null) {
                     events.spread(routes.all(), following.shard);
                 }
-                if (!isClosed(following) && !following.beat(now)) {
+                if (!isClosed(following) && !following.beat()) {
                     log.info("The connection for messages to {} has gone silent; reconnecting", following.address());
                     endpoint(following).disconnect();
                 }

@@ -36,6 +36,11 @@ public final class ViewConnection implements Dispatcher {
     }
 
     @Override
+    public @Nullable RuntimeException overdue(RedisCommand<?, ?, ?> command) {
+        return CommandPath.overdue(command);
+    }
+
+    @Override
     public SocketAddress peer() {
         return path.peer();
     }

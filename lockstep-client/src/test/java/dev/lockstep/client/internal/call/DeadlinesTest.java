@@ -1,0 +1,86 @@
+package dev.lockstep.client.internal.call;
+
+import static io.lettuce.core.codec.StringCodec.UTF8;
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.lockstep.client.OnRollback;
+import dev.lockstep.client.RepairPolicy;
+import dev.lockstep.client.internal.command.CommandTraits;
+import dev.lockstep.client.internal.command.Request;
+import dev.lockstep.client.internal.history.Floors;
+import dev.lockstep.client.internal.runtime.Scheduler;
+import io.lettuce.core.output.StatusOutput;
+import io.lettuce.core.protocol.AsyncCommand;
+import io.lettuce.core.protocol.Command;
+import io.lettuce.core.protocol.CommandType;
+import java.util.ArrayDeque;
+import java.util.Queue;
+import java.util.concurrent.CompletableFuture;
+import org.junit.jupiter.api.Test;
+
+class DeadlinesTest {
+
+    private static final long TIMEOUT = 100 * Deadlines.SWEEP;
+
+    private final Queue<Runnable> sweeps = new ArrayDeque<>();
+    private long now;
+
+    private final Deadlines deadlines = new Deadlines(
+            new Scheduler() {
+                @Override
+                public long now() {
+                    return now;
+                }
+
+                @Override
+                public void later(long nanos, Runnable action) {
+                    assertThat(nanos).isEqualTo(Deadlines.SWEEP);
+                    sweeps.add(action);
+                }
+
+                @Override
+                public void execute(Runnable action) {
+                    throw new UnsupportedOperationException();
+                }
+
+                @Override
+                public void await(CompletableFuture<?> future, long nanos) {
+                    throw new UnsupportedOperationException();
+                }
+            },
+            () -> {});
+
+    private Call add() {
+        var command = new AsyncCommand<>(new Command<>(CommandType.PING, new StatusOutput<>(UTF8)));
+        Floors floors = Floors.shared((shard, seen, history) -> {});
+        Policy policy = new Policy(
+                Freshness.PRIMARY, false, TIMEOUT, Confirmation.NONE, RepairPolicy.REPORT, OnRollback.REPORT, floors);
+        Call call = new Call(command, Request.of(command), CommandTraits.of(command), -1, policy, now);
+        deadlines.add(call);
+        return call;
+    }
+
+    private void sweep() {
+        assertThat(sweeps).hasSize(1);
+        now += Deadlines.SWEEP;
+        sweeps.remove().run();
+    }
+
+    @Test
+    void theTimerSleepsWhileNoCallIsOpen() {
+        assertThat(sweeps).isEmpty();
+        add().claim();
+        add().claim();
+        sweep();
+        sweep();
+        assertThat(sweeps).isEmpty();
+
+        Call unanswered = add();
+        while (!unanswered.isDone()) {
+            sweep();
+        }
+        assertThat(now).isBetween(unanswered.deadline - Deadlines.SWEEP, unanswered.deadline);
+        sweep();
+        assertThat(sweeps).isEmpty();
+    }
+}
