@@ -43,6 +43,8 @@ import org.springframework.http.ResponseEntity;
 import org.springframework.mock.web.MockHttpServletResponse;
 import org.springframework.session.data.redis.config.annotation.web.http.EnableRedisHttpSession;
 import org.springframework.session.data.redis.config.annotation.web.server.EnableRedisWebSession;
+import org.springframework.session.web.http.CookieHttpSessionIdResolver;
+import org.springframework.session.web.http.HttpSessionIdResolver;
 import org.springframework.util.ReflectionUtils;
 import org.springframework.web.bind.annotation.GetMapping;
 import org.springframework.web.bind.annotation.ModelAttribute;
@@ -303,6 +305,32 @@ class AnswerKindsIT {
     @EnableRedisHttpSession
     @RestController
     static class Servlets extends Usual {
+
+        /**
+         * For a stream, two threads save the session. Spring Session checks without a lock whether it has set its cookie, and so
+         * sets it twice now and then, with or without Lockstep.
+         */
+        @Bean
+        static HttpSessionIdResolver oneThreadAtATime() {
+            HttpSessionIdResolver cookies = new CookieHttpSessionIdResolver();
+            return new HttpSessionIdResolver() {
+                @Override
+                public List<String> resolveSessionIds(HttpServletRequest request) {
+                    return cookies.resolveSessionIds(request);
+                }
+
+                @Override
+                public synchronized void setSessionId(
+                        HttpServletRequest request, HttpServletResponse response, String id) {
+                    cookies.setSessionId(request, response, id);
+                }
+
+                @Override
+                public void expireSession(HttpServletRequest request, HttpServletResponse response) {
+                    cookies.expireSession(request, response);
+                }
+            };
+        }
 
         @ModelAttribute
         void first(HttpServletRequest request) {
