@@ -73,7 +73,8 @@ public final class Patience {
         return answer.isDone();
     }
 
-    private static boolean isDoneWithin(Future<?> future, long nanos) throws InterruptedException {
+    /** Blocks for at most this time, stalls included. A future that has failed is done, too. */
+    public static boolean isDoneWithin(Future<?> future, long nanos) throws InterruptedException {
         try {
             future.get(nanos, TimeUnit.NANOSECONDS);
         } catch (ExecutionException | TimeoutException e) {

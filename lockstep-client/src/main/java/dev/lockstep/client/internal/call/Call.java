@@ -325,7 +325,12 @@ public final class Call {
         String sent = name() + " was sent" + (node == null ? "" : " to " + node) + " and not answered " + when;
         return traits.isRead()
                 ? new RedisCommandTimeoutException(sent + ". It changes nothing: it is safe to call it again")
-                : new OutcomeUnknownException(sent + ". It may have been executed: read the key before repeating it");
+                : outcomeUnknown(sent);
+    }
+
+    /** The exception for a write that may have run, after a sentence that says what happened. */
+    public static OutcomeUnknownException outcomeUnknown(String what) {
+        return new OutcomeUnknownException(what + ". It may have been executed: read the key before repeating it");
     }
 
     public String name() {

@@ -1,7 +1,6 @@
 package dev.lockstep.client.internal.path;
 
 import dev.lockstep.client.NotSentException;
-import dev.lockstep.client.OutcomeUnknownException;
 import dev.lockstep.client.internal.call.Call;
 import dev.lockstep.client.internal.call.Deadlines;
 import dev.lockstep.client.internal.call.Policy;
@@ -95,9 +94,7 @@ public final class CommandPath {
     static @Nullable RuntimeException overdue(RedisCommand<?, ?, ?> command) {
         return CommandTraits.of(command).isRead()
                 ? null
-                : new OutcomeUnknownException(
-                        command.getType()
-                                + " was not answered within its timeout. It may have been executed: read the key before repeating it");
+                : Call.outcomeUnknown(command.getType() + " was not answered within its timeout");
     }
 
     /** Submits the command, or fails it if that is not possible. */

@@ -1,14 +1,13 @@
 package dev.lockstep.client.internal.runtime;
 
+import dev.lockstep.topology.internal.Patience;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 
 /** The system's clock, and the two threads that a client has besides its event loops. */
 public final class SystemScheduler implements Scheduler, AutoCloseable {
@@ -47,11 +46,9 @@ public final class SystemScheduler implements Scheduler, AutoCloseable {
     @Override
     public void await(CompletableFuture<?> future, long nanos) {
         try {
-            future.get(nanos, TimeUnit.NANOSECONDS);
+            Patience.isDoneWithin(future, nanos);
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
-        } catch (ExecutionException | TimeoutException e) {
-            // The caller looks at the future.
         }
     }
 
