@@ -108,6 +108,22 @@ class PartitionIT {
         }
     }
 
+    @Test
+    void aBlockingCommandDoesNotWaitOnAnIdleConnectionThatIsForgotten() {
+        try (LocalDeployment redis = LocalRedis.standalone().links(true).start();
+                Lockstep cache = Lockstep.connect(redis.uri())) {
+            redis.primary().command("RPUSH", "jobs", "1", "2");
+            assertThat(cache.primary().sync().blpop(1, "jobs").getValue()).isEqualTo("1");
+            await().until(() -> String.valueOf(redis.primary().command("CLIENT", "LIST"))
+                    .lines()
+                    .anyMatch(client -> client.matches(".* idle=([2-9]|\\d\\d+) .* cmd=blpop .*")));
+            List<LinkConnection> connections = redis.clientLink(redis.primary()).connections();
+            connections.get(connections.size() - 1).hold();
+
+            assertThat(cache.primary().sync().blpop(1, "jobs").getValue()).isEqualTo("2");
+        }
+    }
+
     /** The keys whose writes succeeded, once all have ended. */
     private static Set<String> succeeded(Map<String, RedisFuture<String>> writes) {
         await().atMost(Duration.ofSeconds(60))

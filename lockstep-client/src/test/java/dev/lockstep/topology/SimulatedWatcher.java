@@ -5,35 +5,23 @@ import dev.lockstep.client.internal.runtime.Scheduler;
 import dev.lockstep.client.internal.runtime.TopologySource;
 import io.lettuce.core.resource.ClientResources;
 import java.util.ArrayDeque;
-import java.util.LinkedHashMap;
-import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import java.util.function.Function;
 
 /**
  * The real probes, pace and decisions of a {@link TopologyWatcher} for a single server's URI, on a simulated clock and network. Only the
- * watcher's thread and its few lines of glue are mirrored here. It is in this package because those parts are not public.
+ * watcher's thread is replaced. It is in this package because those parts are not public.
  */
 public final class SimulatedWatcher implements TopologySource {
 
-    private static final long SUSPECTS_PAUSE = TimeUnit.MILLISECONDS.toNanos(2);
-
     private final Scheduler scheduler;
     private final ProbeSockets.Network network;
-    private final Consumer<Topology> listener;
     private final ProbeContext context;
-    private final Shards shards;
-    private final Misses misses = new Misses();
+    private final Observation observation;
     private final ArrayDeque<Runnable> tasks = new ArrayDeque<>();
-    private final Map<NodeAddress, String> suspects = new LinkedHashMap<>();
-    private Topology current;
-    private TopologyStructure structure;
     private long turnAt = Long.MAX_VALUE;
-    private long nextSuspectsAt;
 
     public SimulatedWatcher(
             Deployment deployment,
@@ -43,7 +31,6 @@ public final class SimulatedWatcher implements TopologySource {
             Consumer<Topology> listener) {
         this.scheduler = scheduler;
         this.network = new ProbeSockets.Network(scheduler, connect);
-        this.listener = listener;
         this.context = new ProbeContext(
                 deployment,
                 new Dialer(deployment, ProbeSockets.CLIENT, true),
@@ -56,9 +43,11 @@ public final class SimulatedWatcher implements TopologySource {
                 new SharedValues(),
                 new ClientPace(deployment, callsWait, () -> true, scheduler.now()),
                 false);
-        this.shards = Shards.of(context);
-        this.current = new Topology(0, shards.shards());
-        this.structure = TopologyStructure.of(current.shards());
+        this.observation = new Observation(context, (before, after) -> {
+            if (after.version() != before.version()) {
+                listener.accept(after);
+            }
+        });
         turnIn(0);
     }
 
@@ -91,39 +80,8 @@ public final class SimulatedWatcher implements TopologySource {
         for (Runnable task = tasks.poll(); task != null; task = tasks.poll()) {
             task.run();
         }
-        long now = scheduler.now();
         // A real turn takes time, so one that is due at once cannot stop the clock.
-        turnIn(Math.max(10_000, context.pace().turn(this::wholeTurn, news, now) - now));
-    }
-
-    private long wholeTurn(long now) {
-        long due = shards.duty(now);
-        publish(now);
-        if (suspects.isEmpty()) {
-            return due;
-        }
-        if (now < nextSuspectsAt) {
-            return Math.min(due, nextSuspectsAt);
-        }
-        nextSuspectsAt = now + SUSPECTS_PAUSE;
-        suspects.forEach((node, why) -> shards.suspect(node, why, now));
-        suspects.clear();
-        return now;
-    }
-
-    private void publish(long now) {
-        if (current.version() == 0 && !shards.verified(now)) {
-            return;
-        }
-        List<Shard> seen = shards.shards();
-        TopologyStructure present = TopologyStructure.of(seen);
-        Map<Promise, String> unkept = shards.unkept();
-        boolean changed = !present.equals(structure) || !unkept.equals(current.unkeptPromises());
-        current = new Topology(current.version() + (changed ? 1 : 0), seen, unkept);
-        structure = present;
-        if (changed) {
-            listener.accept(current);
-        }
+        turnIn(Math.max(10_000, observation.turn(news)));
     }
 
     @Override
@@ -133,7 +91,7 @@ public final class SimulatedWatcher implements TopologySource {
 
     @Override
     public Topology current() {
-        return current;
+        return observation.current();
     }
 
     @Override
@@ -153,38 +111,17 @@ public final class SimulatedWatcher implements TopologySource {
 
     @Override
     public void suspect(NodeAddress node, String why) {
-        if (suspects.put(node, why) == null) {
-            execute(() -> {});
-        }
+        observation.suspect(node, why);
     }
 
     @Override
     public void learn(NodeAddress address, ReplicationInfo seen) {
-        Shard shard = current.shards().get(0);
-        Node known = shard.primary() != null && shard.primary().address().equals(address)
-                ? shard.primary()
-                : shard.replicas().stream()
-                        .filter(node -> node.address().equals(address))
-                        .findFirst()
-                        .orElse(null);
-        ReplicationInfo info = known == null ? null : known.info();
-        if (info != null
-                && (info.role() != seen.role()
-                        || !info.position().history().equals(seen.position().history())
-                        || info.linkUp() != seen.linkUp()
-                        || !known.reachable())) {
-            suspect(address, "news");
-        }
+        observation.learn(address, seen);
     }
 
     @Override
     public void landed(NodeAddress address, boolean expected, ReplicationInfo seen) {
-        if (expected) {
-            misses.hit(address);
-        } else {
-            boolean lasting = misses.missed(address, scheduler.now());
-            execute(() -> shards.missed(address, seen, lasting, scheduler.now()));
-        }
+        observation.landed(address, expected, seen);
     }
 
     @Override

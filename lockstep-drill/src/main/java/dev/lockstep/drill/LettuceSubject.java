@@ -1,5 +1,6 @@
 package dev.lockstep.drill;
 
+import dev.lockstep.topology.internal.ErrorReplies;
 import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.RedisCommandTimeoutException;
 import io.lettuce.core.cluster.api.sync.RedisClusterCommands;
@@ -69,11 +70,8 @@ final class LettuceSubject implements Subject {
 
     @Override
     public Outcome outcome(RuntimeException failure) {
-        // A proxy sends these errors when its server has not answered, so the command may have run.
         String error = String.valueOf(failure.getMessage());
-        return error.equals("upstream failure") || error.equals("ERR server connection close")
-                ? new Outcome(Outcome.Kind.UNKNOWN, error)
-                : lettuceOutcome(failure);
+        return ErrorReplies.isNotAnswered(error) ? new Outcome(Outcome.Kind.UNKNOWN, error) : lettuceOutcome(failure);
     }
 
     /** An error reply means that nothing was applied. For any other failure, Lettuce leaves the outcome unknown. */

@@ -8,7 +8,7 @@ import java.util.function.LongUnaryOperator;
 
 /**
  * The pace of a client, which may be one of hundreds. It asks once a second at rest, and shares a {@link PollBudget} in an outage.
- * While nobody uses the client, only the primaries are asked that often.
+ * While nobody uses the client, it asks seldom.
  *
  * <p>All its polls fall on the same moments, so that its threads wake seldom. These moments differ from client to client.
  */
@@ -38,12 +38,11 @@ final class ClientPace implements Pace {
 
     @Override
     public long turn(LongUnaryOperator whole, boolean news, long now) {
-        long next = nextPoll(now, AT_REST);
-        long lingersUntil = next - AT_REST + LINGER;
+        long lingersUntil = nextPoll(now, AT_REST) - AT_REST + LINGER;
         if (news && now - lingersUntil < 0 && now - startedAt > AT_REST) {
             return lingersUntil;
         }
-        return Math.min(whole.applyAsLong(now), next);
+        return Math.min(whole.applyAsLong(now), nextPoll(now, inUse.getAsBoolean() ? AT_REST : SELDOM));
     }
 
     @Override
@@ -58,11 +57,6 @@ final class ClientPace implements Pace {
 
     @Override
     public long atRest(Deployment deployment) {
-        return atRest;
-    }
-
-    @Override
-    public long replicaAtRest(Deployment deployment) {
         return inUse.getAsBoolean() ? atRest : SELDOM;
     }
 

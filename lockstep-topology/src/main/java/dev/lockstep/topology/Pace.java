@@ -69,11 +69,6 @@ interface Pace {
         return deployment.heartbeat().toNanos();
     }
 
-    /** As {@link #atRest}, for a node that is not its shard's primary. */
-    default long replicaAtRest(Deployment deployment) {
-        return atRest(deployment);
-    }
-
     /** The nanoseconds between two polls of a sentinel while the primary answers. */
     default long sentinelAtRest() {
         return Duration.ofSeconds(1).toNanos();

@@ -76,10 +76,7 @@ final class ShardWatch {
         boolean urgent = urgent();
         long due = urgent ? now + LONGEST_WAIT_IN_OUTAGE : Long.MAX_VALUE;
         for (NodeProbe probe : members.values()) {
-            long atRest = probe.address().equals(belief.primary())
-                    ? context.atRest()
-                    : context.pace().replicaAtRest(context.deployment());
-            due = Math.min(due, probe.duty(now, urgent ? inOutage(probe, now) : atRest, urgent));
+            due = Math.min(due, probe.duty(now, urgent ? inOutage(probe, now) : context.atRest(), urgent));
         }
         return due;
     }

@@ -7,10 +7,8 @@ import io.lettuce.core.codec.StringCodec;
 import io.lettuce.core.resource.ClientResources;
 import java.time.Duration;
 import java.util.List;
-import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionStage;
-import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -30,8 +28,6 @@ import org.slf4j.LoggerFactory;
 public final class TopologyWatcher implements AutoCloseable {
 
     private static final Logger LOG = LoggerFactory.getLogger(TopologyWatcher.class);
-    /** Between two rounds of asking suspects: clients that are redirected suspect thousands of times per second. */
-    private static final long SUSPECTS_PAUSE = Duration.ofMillis(2).toNanos();
 
     private final Deployment deployment;
     private final Pace pace;
@@ -42,29 +38,19 @@ public final class TopologyWatcher implements AutoCloseable {
 
     private final HistoryGraph histories = new HistoryGraph();
     private final NodeAliases names = new NodeAliases();
-    private final Misses misses = new Misses();
     private final Dialer dialer;
-    private ProbeContext context;
-    private Shards shards;
+    private final Observation observation;
     private final WatcherLoop.Seat seat;
     /** Null if the loop is that of a {@link TopologyMonitor}. */
     private final @Nullable WatcherLoop ownLoop;
 
-    private final Map<NodeAddress, String> suspects = new ConcurrentHashMap<>();
     private final List<TopologyListener> listeners = new CopyOnWriteArrayList<>();
     /** Fails for good once somebody has waited in vain. */
     private final CompletableFuture<Topology> first = new CompletableFuture<>();
 
     private final CompletableFuture<Topology> firstHoweverLate = new CompletableFuture<>();
 
-    private long suspectsAskedAt;
-    private boolean suspectsAsked;
-    private TopologyStructure structure;
-
-    private volatile Topology current;
-    private volatile Topology unverified;
     private volatile String problem = "";
-    private volatile List<SentinelView> sentinels = List.of();
     private volatile boolean closed;
 
     private TopologyWatcher(
@@ -87,7 +73,7 @@ public final class TopologyWatcher implements AutoCloseable {
         WatcherLoop loop = shared == null ? new WatcherLoop(Duration.ZERO) : shared;
         this.ownLoop = shared == null ? loop : null;
         this.seat = loop.seat(this::turn, first::completeExceptionally);
-        this.context = new ProbeContext(
+        ProbeContext context = new ProbeContext(
                 deployment,
                 dialer,
                 client,
@@ -99,10 +85,7 @@ public final class TopologyWatcher implements AutoCloseable {
                 new SharedValues(),
                 pace,
                 needsHistory);
-        this.shards = Shards.of(context);
-        this.current = new Topology(0, shards.shards());
-        this.unverified = current;
-        this.structure = TopologyStructure.of(current.shards());
+        this.observation = new Observation(context, new Publisher());
     }
 
     private TopologyWatcher started() {
@@ -207,8 +190,8 @@ public final class TopologyWatcher implements AutoCloseable {
     void awaitPrimary(long longestStall) {
         try {
             if (!Patience.await(first, TimeUnit.NANOSECONDS.convert(deployment.timeout()), this::round, longestStall)) {
-                seat.execute(
-                        () -> first.completeExceptionally(shards.diagnosis().exception()));
+                seat.execute(() ->
+                        first.completeExceptionally(observation.diagnosis().exception()));
             }
         } catch (TimeoutException e) {
             first.completeExceptionally(new TopologyException(
@@ -241,7 +224,7 @@ public final class TopologyWatcher implements AutoCloseable {
 
     /** The latest topology, offsets included. */
     public Topology current() {
-        return current;
+        return observation.current();
     }
 
     /**
@@ -249,7 +232,7 @@ public final class TopologyWatcher implements AutoCloseable {
      * replicas.
      */
     public Topology seen() {
-        return current.version() == 0 ? unverified : current;
+        return observation.seen();
     }
 
     /**
@@ -272,7 +255,7 @@ public final class TopologyWatcher implements AutoCloseable {
 
     /** Every known sentinel and its last answer, ordered by address; empty without sentinels. */
     public List<SentinelView> sentinels() {
-        return sentinels;
+        return observation.sentinels();
     }
 
     /** The address that the topology uses for a node, given its IP address or a host name that it announces. */
@@ -296,9 +279,7 @@ public final class TopologyWatcher implements AutoCloseable {
      * @param why for the log
      */
     public void suspect(NodeAddress node, String why) {
-        if (suspects.put(node, why) == null) {
-            seat.execute(() -> {}); // wakes the loop, which asks the suspects
-        }
+        observation.suspect(node, why);
     }
 
     /**
@@ -306,21 +287,7 @@ public final class TopologyWatcher implements AutoCloseable {
      * rely on this INFO. Cheap, from any thread.
      */
     public void learn(NodeAddress node, ReplicationInfo seen) {
-        Node known = find(node);
-        ReplicationInfo info = known == null ? null : known.info();
-        if (known == null || info == null) {
-            return;
-        }
-        boolean news = info.role() != seen.role()
-                || !info.position().history().equals(seen.position().history())
-                || info.linkUp() != seen.linkUp()
-                || !known.reachable();
-        if (news) {
-            suspect(
-                    node,
-                    "somebody saw it as " + seen.role() + " of history "
-                            + seen.position().brief());
-        }
+        observation.learn(node, seen);
     }
 
     /**
@@ -331,12 +298,7 @@ public final class TopologyWatcher implements AutoCloseable {
      * @param seen what it has found; null if that shows no history
      */
     public void landed(NodeAddress address, boolean expected, @Nullable ReplicationInfo seen) {
-        if (expected) {
-            misses.hit(address);
-        } else {
-            boolean lasting = misses.missed(address, clock.getAsLong());
-            seat.execute(() -> shards.missed(address, seen, lasting, clock.getAsLong()));
-        }
+        observation.landed(address, expected, seen);
     }
 
     /** The longest pause, in nanoseconds, that a caller should make between two attempts to connect to a server that answers. */
@@ -371,92 +333,37 @@ public final class TopologyWatcher implements AutoCloseable {
         return clock;
     }
 
-    private @Nullable Node find(NodeAddress address) {
-        for (Shard known : current.shards()) {
-            if (known.primary() != null && known.primary().address().equals(address)) {
-                return known.primary();
-            }
-            for (Node replica : known.replicas()) {
-                if (replica.address().equals(address)) {
-                    return replica;
-                }
-            }
-        }
-        return null;
-    }
-
-    /** Returns the nanoseconds until the next turn. */
-    private long turn(boolean news) {
-        long now = clock.getAsLong();
-        return Math.max(0, pace.turn(this::wholeTurn, news, now) - now);
-    }
-
-    private long wholeTurn(long now) {
-        if (shards instanceof OneShard single && single.reachesCluster() && !context.needsHistory()) {
-            LOG.info("{} is a Redis Cluster, and is used as one", deployment);
-            single.close();
-            names.are(Map.of());
-            context = context.asCluster();
-            shards = Shards.of(context);
-        }
-        long due = shards.duty(now);
-        publish(now);
-        return Math.min(due, ask(now));
-    }
-
-    /** Has the suspects probed. Returns when to call again; a node that is suspected before then waits for that round. */
-    private long ask(long now) {
-        if (suspects.isEmpty()) {
-            return Long.MAX_VALUE;
-        }
-        long next = suspectsAskedAt + SUSPECTS_PAUSE;
-        if (suspectsAsked && now < next) {
-            return next;
-        }
-        suspectsAsked = true;
-        suspectsAskedAt = now;
-        for (NodeAddress node : List.copyOf(suspects.keySet())) {
-            String why = suspects.remove(node);
-            if (why != null) {
-                shards.suspect(node, why, now);
-            }
-        }
-        return now;
-    }
-
-    private void publish(long now) {
-        sentinels = shards.sentinels();
-        Topology before = current;
-        List<Shard> seen = shards.shards();
-        TopologyStructure present = TopologyStructure.of(seen);
-        Map<Promise, String> unkept = shards.unkept();
-        boolean changed = !present.equals(structure) || !unkept.equals(before.unkeptPromises());
-        Topology after = new Topology(before.version() + (changed ? 1 : 0), seen, unkept);
-        if (before.version() == 0 && !shards.verified(now)) {
-            Diagnosis diagnosis = shards.diagnosis();
+    /** Passes on what {@link #observation} publishes. */
+    private final class Publisher implements Observation.Results {
+        @Override
+        public void unverified(Diagnosis diagnosis) {
             TopologyException why = diagnosis.exception();
             problem = String.valueOf(why.getMessage());
-            unverified = new Topology(0, seen);
             if (!first.isDone() && diagnosis.hopeless()) {
                 first.completeExceptionally(why);
             }
-            return;
         }
-        problem = "";
-        current = after;
-        structure = present;
-        if (changed) {
-            LOG.debug("{}", after);
-            for (TopologyListener listener : listeners) {
-                try {
-                    listener.onTopology(before, after);
-                } catch (RuntimeException e) {
-                    LOG.warn("A topology listener failed", e);
+
+        @Override
+        public void verified(Topology before, Topology after) {
+            problem = "";
+            if (after.version() != before.version()) {
+                LOG.debug("{}", after);
+                for (TopologyListener listener : listeners) {
+                    try {
+                        listener.onTopology(before, after);
+                    } catch (RuntimeException e) {
+                        LOG.warn("A topology listener failed", e);
+                    }
                 }
             }
+            first.complete(after);
+            firstHoweverLate.complete(after);
         }
-        first.complete(after);
-        firstHoweverLate.complete(after);
+    }
+
+    private long turn(boolean news) {
+        return observation.turn(news);
     }
 
     /** Ends the observation: afterwards no thread or connection of it is left. {@link #current()} stays as it was. */

@@ -26,7 +26,8 @@ final class Fleet {
         PRIMARY_DIES("The primary dies, and the replicas can be reached", false),
         PRIMARY_FREEZES("The primary freezes, and the replicas can be reached", false),
         ENDPOINT_REFUSES("The endpoint refuses connections", true),
-        ENDPOINT_LEADS_TO_REPLICA("The endpoint leads to a demoted primary", true);
+        ENDPOINT_LEADS_TO_REPLICA("The endpoint leads to a demoted primary", true),
+        REPLICAS_ARE_CUT_OFF("The replicas get no more writes", false);
 
         final String text;
         final boolean hidden;
@@ -66,17 +67,15 @@ final class Fleet {
         if (busy) {
             clients.forEach(this::keepValue);
             pass(SECOND / 2);
-            servers.all.forEach(server -> server.side = server == primary ? 0 : 1); // the replicas get no more writes
-            for (Client client : clients) {
-                View<String, String> view = client.lockstep.primary();
-                view.async().set(Servers.KEYS.get(1), "in the journal");
-                waitFor(view.writing(Durability.replicas(1)).async().set(Servers.KEYS.get(1), "durable"));
-            }
+            cutOffReplicas();
+            clients.forEach(client -> client.lockstep.primary().async().set(Servers.KEYS.get(1), "in the journal"));
+            writeDurably();
             pass(20 * World.MILLIS);
         }
         switch (outage) {
             case PRIMARY_DIES, ENDPOINT_REFUSES -> primary.kill();
             case PRIMARY_FREEZES -> primary.frozen = true;
+            case REPLICAS_ARE_CUT_OFF -> cutOffReplicas();
             case ENDPOINT_LEADS_TO_REPLICA -> {
                 servers.promote(servers.all.get(1));
                 servers.announcedAt[0] = Long.MAX_VALUE;
@@ -84,6 +83,18 @@ final class Fleet {
             }
         }
         clients.forEach(client -> waitFor(client.lockstep.primary().async().set(Servers.KEYS.get(2), "waits")));
+    }
+
+    private void cutOffReplicas() {
+        servers.all.forEach(server -> server.side = server == servers.primaries[0] ? 0 : 1);
+    }
+
+    /** Each client begins one more durable write. */
+    void writeDurably() {
+        for (Client client : clients) {
+            View<String, String> durable = client.lockstep.primary().writing(Durability.replicas(1));
+            waitFor(durable.async().set(Servers.KEYS.get(1), "durable"));
+        }
     }
 
     private void keepValue(Client client) {

@@ -8,6 +8,7 @@ import java.util.Locale;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
+import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
@@ -44,6 +45,7 @@ class OutageLoadTest {
                     Arguments.of(Fleet.Outage.ENDPOINT_LEADS_TO_REPLICA, false));
         }
         return Stream.of(Fleet.Outage.values())
+                .filter(outage -> outage != Fleet.Outage.REPLICAS_ARE_CUT_OFF)
                 .flatMap(outage -> Stream.of(Arguments.of(outage, false), Arguments.of(outage, true)));
     }
 
@@ -73,5 +75,17 @@ class OutageLoadTest {
         assertThat(first.dials())
                 .as("connections in the first second")
                 .isLessThanOrEqualTo(FIRST_SECOND_FACTOR * MOST_DIALS);
+    }
+
+    @Test
+    void furtherDurableWritesDoNotRenewTheQuestionsToReplicasThatStandStill() {
+        Fleet fleet = new Fleet(Fleet.Outage.REPLICAS_ARE_CUT_OFF, false);
+        fleet.writeDurably();
+        fleet.nextSecond();
+
+        fleet.writeDurably();
+
+        assertThat(fleet.nextSecond().infos()).isLessThanOrEqualTo(MOST_INFOS);
+        assertThat(fleet.waitingCalls()).isEqualTo(2 * Fleet.CLIENTS);
     }
 }

@@ -2,6 +2,7 @@ package dev.lockstep.client.internal.primary;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.lockstep.client.internal.call.Call;
+import dev.lockstep.client.internal.command.OwnCommand;
 import dev.lockstep.client.internal.command.Redirect;
 import dev.lockstep.client.internal.history.Mark;
 import dev.lockstep.client.internal.link.Attempt;
@@ -9,6 +10,7 @@ import dev.lockstep.client.internal.link.CallRouter;
 import dev.lockstep.client.internal.link.NodeLink;
 import dev.lockstep.client.internal.link.ShardContext;
 import dev.lockstep.topology.NodeAddress;
+import io.lettuce.core.protocol.CommandType;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.LinkedHashSet;
@@ -23,7 +25,7 @@ public final class BlockingLane {
     private static final long RETRY = TimeUnit.MILLISECONDS.toNanos(20);
     private static final int MOST_IDLE = 8;
     /** A load balancer or NAT drops an idle connection without a word, and a blocking command could not tell that from waiting. */
-    private static final long LONGEST_IDLE = TimeUnit.SECONDS.toNanos(30);
+    private static final long PING_AFTER = TimeUnit.SECONDS.toNanos(1);
 
     private record Idle(NodeLink link, long since) {}
 
@@ -59,11 +61,38 @@ public final class BlockingLane {
             retry(call);
             return;
         }
-        NodeLink link = takeIdle();
-        if (link != null) {
-            send(call, link);
-            return;
+        Idle newest = takeIdle();
+        if (newest == null) {
+            open(to, call);
+        } else if (shard.scheduler.now() - newest.since < PING_AFTER) {
+            send(call, newest.link);
+        } else {
+            sendAfterPing(call, newest.link);
         }
+    }
+
+    /** {@link Turns#silent} closes the link if it does not answer. The other idle links are older, and hardly better. */
+    private void sendAfterPing(Call call, NodeLink link) {
+        Attempt.Own ping = new Attempt.Own() {
+            @Override
+            public void answered(Attempt pong) {
+                send(call, link);
+            }
+
+            @Override
+            public void lost() {
+                for (Idle other = takeIdle(); other != null; other = takeIdle()) {
+                    other.link.close();
+                }
+                retry(call);
+            }
+        };
+        if (!link.send(OwnCommand.text(CommandType.PING), ping)) {
+            ping.lost();
+        }
+    }
+
+    private void open(NodeAddress to, Call call) {
         shard.opener.open(to, primary::admit, new Turns()).whenComplete((made, failure) -> {
             if (made == null) {
                 shard.suspect(to, "no connection for a blocking command");
@@ -130,14 +159,12 @@ public final class BlockingLane {
         }
     }
 
-    private synchronized @Nullable NodeLink takeIdle() {
+    private synchronized @Nullable Idle takeIdle() {
         while (!idle.isEmpty()) {
             Idle newest = idle.pop();
             NodeLink link = newest.link;
-            if (!link.isDead()
-                    && shard.scheduler.now() - newest.since < LONGEST_IDLE
-                    && link.identity.process().equals(primary.process())) {
-                return link;
+            if (!link.isDead() && link.identity.process().equals(primary.process())) {
+                return newest;
             }
             link.close();
         }

@@ -159,10 +159,10 @@ final class ReplicaLane {
         }
     }
 
-    /** A new write waits, and must not pay for the questions that were in vain before it. */
+    /** A new write waits. It does not pay for questions that were in vain long ago, but shares one that is planned. */
     void hurry() {
-        if (inVain > EAGER_QUESTIONS) {
-            resume();
+        if (!pursued.get()) {
+            inVain = 0;
         }
     }
 
