@@ -3,6 +3,7 @@ package dev.lockstep.client;
 import dev.lockstep.client.internal.history.Floors;
 import dev.lockstep.client.internal.path.ClientCore;
 import dev.lockstep.client.internal.path.PubSubs;
+import dev.lockstep.client.internal.route.ShardRoute;
 import dev.lockstep.client.internal.runtime.Environment;
 import dev.lockstep.client.internal.runtime.Limits;
 import dev.lockstep.client.internal.runtime.SystemScheduler;
@@ -116,6 +117,7 @@ public final class Lockstep implements AutoCloseable {
         }
         watcher = opened;
         nodes = new NodeClient(resources, deployment.clientOptions());
+        nodes.allowSlowHandshakes(deployment);
         listeners = new Listeners(builder.listeners);
         stats = new LockstepStats(listeners.counters());
         Environment environment = new Environment(
@@ -136,7 +138,7 @@ public final class Lockstep implements AutoCloseable {
         built = true;
         watcher.addListener((before, after) -> follow(after));
         follow(watcher.current());
-        scheduler.every(TimeUnit.SECONDS.toNanos(1), pubSubs::beat);
+        scheduler.every(TimeUnit.SECONDS.toNanos(1), this::beat);
         if (!builder.later) {
             awaitConnections(deployment.connectTimeout());
         }
@@ -150,6 +152,11 @@ public final class Lockstep implements AutoCloseable {
                 && !Thread.currentThread().isInterrupted()) {
             scheduler.await(new CompletableFuture<>(), TimeUnit.MILLISECONDS.toNanos(1));
         }
+    }
+
+    private void beat() {
+        pubSubs.beat();
+        core.routes.all().forEach(ShardRoute::beat);
     }
 
     private boolean callsWait() {

@@ -9,7 +9,9 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalEndpoint;
 import dev.lockstep.local.LocalRedis;
 import io.lettuce.core.KeyValue;
+import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.RedisFuture;
+import io.lettuce.core.ScriptOutputType;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -104,6 +106,27 @@ class ClusterByOneAddressIT {
                 assertThat(cache.primary().sync().set("key", "1")).isEqualTo("OK");
                 assertThat(cache.topology().shards()).hasSize(1);
             }
+        }
+    }
+
+    @Test
+    void aScriptWhoseErrorLooksLikeARefusalRunsOnce() {
+        List<String> errors =
+                List.of("READONLY account", "LOADING prices", "TRYAGAIN later", "MOVED away", "CLUSTERDOWN");
+        try (LocalDeployment redis = LocalRedis.cluster().shards(1).replicas(0).start();
+                Lockstep cache = Lockstep.connect(redis.uri())) {
+            var calls = cache.primary().sync();
+            for (String error : errors) {
+                assertThatThrownBy(() -> calls.eval(
+                                "redis.call('INCR', KEYS[1]) return {err = ARGV[1]}",
+                                ScriptOutputType.VALUE,
+                                new String[] {"runs"},
+                                error))
+                        .isInstanceOf(RedisCommandExecutionException.class)
+                        .hasMessageContaining(error);
+            }
+
+            assertThat(calls.get("runs")).isEqualTo(String.valueOf(errors.size()));
         }
     }
 }

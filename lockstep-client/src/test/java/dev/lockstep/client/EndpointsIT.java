@@ -12,6 +12,7 @@ import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.topology.Promise;
 import dev.lockstep.topology.TopologyException;
+import io.lettuce.core.RedisCommandTimeoutException;
 import io.lettuce.core.RedisFuture;
 import io.lettuce.core.ScriptOutputType;
 import java.time.Duration;
@@ -203,6 +204,25 @@ class EndpointsIT {
                 .isInstanceOf(OutcomeUnknownException.class);
         assertThat(shared.first.command("GET", "runs")).isEqualTo("1");
         waiting.cancel(false);
+    }
+
+    /** The script answers as twemproxy does for a command that takes longer than its own timeout. */
+    @Test
+    void aReadThatIsTooSlowForAProxyIsRepeatedOnlyOnce() {
+        Lockstep cache = shared.connect(shared.endpoint(EndpointKind.ENVOY, shared.first));
+        assumeThat(shared.first.command("COMMAND", "INFO", "EVAL_RO")).isNotEqualTo(Collections.singletonList(null));
+        shared.first.command("CONFIG", "RESETSTAT");
+
+        assertThatThrownBy(() -> cache.primary()
+                        .sync()
+                        .evalReadOnly(
+                                "return redis.error_reply('ERR Connection timed out')",
+                                ScriptOutputType.VALUE,
+                                new String[] {"large"}))
+                .isInstanceOf(RedisCommandTimeoutException.class)
+                .hasMessageContaining("too slow");
+
+        assertThat(shared.first.calls("eval_ro")).isEqualTo(2);
     }
 
     @ParameterizedTest

@@ -100,6 +100,56 @@ class MovingAddressIT {
     }
 
     @Test
+    @Tag("long")
+    void aClientThatHasFollowedADemotedPrimaryReturnsToItsAddress() {
+        LocalEndpoint endpoint = service.endpoint(EndpointKind.PLAIN, service.first);
+        Lockstep cache = service.connect(endpoint);
+        LocalServer next = service.promote();
+        Service.follow(service.first, next);
+        cache.primary().sync().set("key", "blue");
+        assertThat(cache.topology().shards().get(0).primary().address().port()).isEqualTo(next.port());
+
+        endpoint.moveTo(next);
+        await().atMost(Duration.ofSeconds(60))
+                .until(() ->
+                        cache.topology().shards().get(0).primary().address().port() == endpoint.port());
+
+        assertThat(cache.primary().sync().get("key")).isEqualTo("blue");
+        assertThat(cache.stats().failovers()).isEqualTo(1);
+        try (LocalDeployment green = LocalRedis.standalone().start()) {
+            green.primary().command("SET", "key", "green");
+            endpoint.moveTo(green.primary());
+            endpoint.cutConnections();
+            assertThat(cache.primary().sync().get("key")).isEqualTo("green");
+        }
+    }
+
+    @Test
+    @Tag("long")
+    void aDemotedPrimaryDoesNotLeadTheClientToOtherDataWhileTheAddressIsAboutToMove() {
+        try (LocalDeployment other = LocalRedis.standalone().start()) {
+            other.primary().command("SET", "key", "foreign");
+            LocalServer hidden = service.replicas.get(0);
+            hidden.command("CONFIG", "SET", "replica-announce-port", "1");
+            hidden.command("CLIENT", "KILL", "TYPE", "master");
+            await().until(() ->
+                    String.valueOf(service.first.command("INFO", "replication")).contains("port=1,"));
+            LocalEndpoint endpoint = service.endpoint(EndpointKind.PLAIN, service.first);
+            Lockstep cache = service.connect(endpoint);
+            cache.primary().sync().set("key", "own");
+            LocalServer next = service.promote();
+            Service.follow(service.first, other.primary());
+            await().until(() -> "foreign".equals(service.first.command("GET", "key")));
+            var hasty = cache.primary().within(Duration.ofSeconds(1)).sync();
+            assertThatThrownBy(() -> hasty.set("key", "astray")).isInstanceOf(NoPrimaryException.class);
+
+            endpoint.moveTo(next);
+
+            assertThat(cache.primary().sync().get("key")).isEqualTo("own");
+        }
+    }
+
+    @Test
     void aClientThatStartedAtAReplicaDialsAgain() {
         LocalEndpoint endpoint = service.endpoint(EndpointKind.ELASTICACHE, service.replicas.get(0));
         Lockstep cache = service.closing(Service.builder(endpoint).connectLater());

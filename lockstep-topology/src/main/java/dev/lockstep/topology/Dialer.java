@@ -28,6 +28,7 @@ final class Dialer {
         this.spoken = deployment;
         this.settled = !tries;
         client.setOptions(deployment.clientOptions());
+        client.allowSlowHandshakes(deployment);
     }
 
     /** The deployment with the settings that its endpoint takes. */

@@ -18,7 +18,8 @@ import org.jspecify.annotations.Nullable;
  * @param strangers whether the sentinels are a new group: none that answers, and none that they list, has named a verified primary before
  * @param settled whether every server worth waiting for at start has answered or failed
  * @param histories how the histories seen so far descend from each other
- * @param otherProcess whether the primary's address is a seed of a single server's URI, and another process may answer there now
+ * @param atSeed whether the primary's address is a seed of a single server's URI, which may move
+ * @param otherProcess whether another process may answer at that seed now
  * @param mayLeadElsewhere whether a further connection to that address may still find the former process
  */
 record Evidence(
@@ -28,6 +29,7 @@ record Evidence(
         boolean strangers,
         boolean settled,
         HistoryGraph histories,
+        boolean atSeed,
         boolean otherProcess,
         boolean mayLeadElsewhere) {
 
@@ -38,7 +40,7 @@ record Evidence(
             boolean strangers,
             boolean settled,
             HistoryGraph histories) {
-        this(nodes, words, witnesses, strangers, settled, histories, false, false);
+        this(nodes, words, witnesses, strangers, settled, histories, false, false, false);
     }
 
     @Nullable

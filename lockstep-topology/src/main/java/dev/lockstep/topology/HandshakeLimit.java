@@ -10,66 +10,101 @@ import io.netty.channel.ChannelFuture;
 import io.netty.channel.ChannelHandlerContext;
 import io.netty.channel.ChannelInboundHandlerAdapter;
 import io.netty.handler.ssl.SslHandler;
+import java.net.SocketAddress;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 
 /**
- * Ends a handshake that the server has not answered within the connect timeout, counted with {@link Patience}.
+ * Ends each handshake of a client that the server has not answered within the connect timeout, counted with {@link Patience}. Thread-safe.
  *
  * <p>It replaces the timers of Lettuce and Netty. Those also count this process's own work, so a process with little processor time
  * would give up each handshake, and begin it again.
  */
-final class HandshakeLimit extends ChannelInboundHandlerAdapter {
+final class HandshakeLimit implements NettyCustomizer {
 
-    private final ChannelHandlerContext lettuce;
+    /** After so many times the timeout, the limit begins anew: the server may be frozen, and its address about to move. */
+    private static final int LARGEST_FACTOR = 4;
 
-    private HandshakeLimit(ChannelHandlerContext lettuce) {
-        this.lettuce = lettuce;
+    private final NettyCustomizer next;
+    /** For the servers whose last handshake took longer than the timeout: how many times as long the next may take. */
+    private final Map<SocketAddress, Integer> factors = new ConcurrentHashMap<>();
+
+    private volatile boolean grows;
+
+    /** @param next the application's customizer */
+    HandshakeLimit(NettyCustomizer next) {
+        this.next = next;
     }
 
-    /** Sets the limit on each new connection, and then hands it to the application's customizer. */
-    static NettyCustomizer before(NettyCustomizer next) {
-        return new NettyCustomizer() {
-            @Override
-            public void afterBootstrapInitialized(Bootstrap bootstrap) {
-                next.afterBootstrapInitialized(bootstrap);
-            }
-
-            @Override
-            public void afterChannelInitialized(Channel channel) {
-                addTo(channel);
-                next.afterChannelInitialized(channel);
-            }
-        };
+    /** Gives the handshake after one that has timed out twice the time. An overloaded endpoint would otherwise never let one end. */
+    void grow() {
+        grows = true;
     }
 
-    private static void addTo(Channel channel) {
+    @Override
+    public void afterBootstrapInitialized(Bootstrap bootstrap) {
+        next.afterBootstrapInitialized(bootstrap);
+    }
+
+    @Override
+    public void afterChannelInitialized(Channel channel) {
         SslHandler tls = channel.pipeline().get(SslHandler.class);
         if (tls != null) {
             tls.setHandshakeTimeoutMillis(0); // Lettuce's handshake ends only after that of TLS
         }
         ChannelHandlerContext lettuce = channel.pipeline().context(RedisHandshakeHandler.class);
-        channel.pipeline().addBefore(lettuce.name(), null, new HandshakeLimit(lettuce));
+        channel.pipeline().addBefore(lettuce.name(), null, new Starter(lettuce));
+        next.afterChannelInitialized(channel);
     }
 
-    /** Passes Lettuce's handler by, which would only start its timer. */
-    @Override
-    public void channelRegistered(ChannelHandlerContext context) {
-        lettuce.fireChannelRegistered();
+    private void limit(CompletableFuture<Void> handshake, Channel channel) {
+        SocketAddress server = channel.remoteAddress();
+        int factor = server == null ? 1 : factors.getOrDefault(server, 1);
+        long usual = channel.config().getConnectTimeoutMillis();
+        long began = System.nanoTime();
+        if (server != null && factor > 1) {
+            CompletableFuture<Void> unused = handshake.thenRun(() -> {
+                if (System.nanoTime() - began < TimeUnit.MILLISECONDS.toNanos(usual)) {
+                    factors.remove(server);
+                }
+            });
+        }
+        Patience.expect(
+                handshake, TimeUnit.MILLISECONDS.toNanos(factor * usual), Patience.on(channel.eventLoop()), () -> {
+                    if (grows && server != null) {
+                        factors.compute(server, (same, before) -> factor < LARGEST_FACTOR ? 2 * factor : null);
+                    }
+                    handshake.completeExceptionally(new RedisCommandTimeoutException(
+                            "The handshake timed out after " + factor * usual + " ms"));
+                    ChannelFuture unused = channel.close();
+                });
     }
 
-    @Override
-    public void channelActive(ChannelHandlerContext context) {
-        Channel channel = context.channel();
-        int millis = channel.config().getConnectTimeoutMillis();
-        CompletableFuture<Void> handshake =
-                ((RedisHandshakeHandler) lettuce.handler()).channelInitialized().toCompletableFuture();
-        Patience.expect(handshake, TimeUnit.MILLISECONDS.toNanos(millis), Patience.on(channel.eventLoop()), () -> {
-            handshake.completeExceptionally(
-                    new RedisCommandTimeoutException("The handshake timed out after " + millis + " ms"));
-            ChannelFuture unused = channel.close();
-        });
-        context.fireChannelActive();
-        context.pipeline().remove(this);
+    private final class Starter extends ChannelInboundHandlerAdapter {
+
+        private final ChannelHandlerContext lettuce;
+
+        Starter(ChannelHandlerContext lettuce) {
+            this.lettuce = lettuce;
+        }
+
+        /** Passes Lettuce's handler by, which would only start its timer. */
+        @Override
+        public void channelRegistered(ChannelHandlerContext context) {
+            lettuce.fireChannelRegistered();
+        }
+
+        @Override
+        public void channelActive(ChannelHandlerContext context) {
+            limit(
+                    ((RedisHandshakeHandler) lettuce.handler())
+                            .channelInitialized()
+                            .toCompletableFuture(),
+                    context.channel());
+            context.fireChannelActive();
+            context.pipeline().remove(this);
+        }
     }
 }

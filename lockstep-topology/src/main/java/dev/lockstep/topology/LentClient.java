@@ -41,11 +41,18 @@ public class LentClient extends RedisClient {
                 .eventLoopGroupProvider(resources.eventLoopGroupProvider())
                 .eventExecutorGroup(resources.eventExecutorGroup())
                 .timer(resources.timer())
-                .nettyCustomizer(HandshakeLimit.before(resources.nettyCustomizer()))
+                .nettyCustomizer(new HandshakeLimit(resources.nettyCustomizer()))
                 .addressResolverGroup(FreshNames.over(resources.addressResolverGroup()))
                 .tracing(Tracing.disabled())
                 .commandLatencyRecorder(recorder.isEnabled() ? passOn.apply(recorder) : recorder);
         return (reconnect == null ? own : own.reconnectDelay(reconnect)).build();
+    }
+
+    /** Lets a slow server's handshake take up to four times the connect timeout, unless the user has set that. */
+    public void allowSlowHandshakes(Deployment deployment) {
+        if (!deployment.hasConnectTimeout() && getResources().nettyCustomizer() instanceof HandshakeLimit limit) {
+            limit.grow();
+        }
     }
 
     /** Ends soon, and without an exception, also if the user has ended the event loops that were to close the connections. */

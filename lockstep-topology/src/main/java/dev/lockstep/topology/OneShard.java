@@ -22,6 +22,7 @@ final class OneShard implements Shards {
     private final DataNodes nodes;
     private final ShardWatch watch;
     private final Scout scout;
+    private final WayBack wayBack;
     /** The run id of the process that answered last at each address. */
     private final Map<NodeAddress, String> processes = new HashMap<>();
 
@@ -40,12 +41,14 @@ final class OneShard implements Shards {
         this.watch =
                 new ShardWatch(name != null ? name : deployment.seeds().get(0).toString(), context, this::diagnosis);
         this.scout = new Scout(context, this::leaveFor);
+        this.wayBack = new WayBack(context, nodes);
     }
 
     @Override
     public long duty(long now) {
         long due = sentinels == null ? Long.MAX_VALUE : sentinels.duty(now, sentinelPoll(now));
         follow(now);
+        returnToSeed();
         merge();
         watch.members(nodes.all().stream()
                 .filter(probe -> context.names().known(probe.address()).equals(probe.address()))
@@ -62,11 +65,30 @@ final class OneShard implements Shards {
             sentinels.meet(watch.believed());
         }
         due = Math.min(due, nodes.redial(this::isDoubted, now));
-        NodeProbe primary = watch.hasPrimary() ? nodes.get(watch.believed()) : null;
-        if (primary != null && isSeed(primary) && context.pace().countsConnections()) {
+        NodeProbe primary = primaryOfClient();
+        if (primary != null) {
+            due = Math.min(due, wayBack.duty(primary, now));
+        }
+        if (primary != null && isSeed(primary)) {
             due = Math.min(due, scout.duty(primary, now));
         }
         return turned ? now : due;
+    }
+
+    /** The primary that answers, if a client watches a single server's URI; else null. */
+    private @Nullable NodeProbe primaryOfClient() {
+        return sentinels == null && context.pace().countsConnections() && watch.hasPrimary()
+                ? nodes.get(watch.believed())
+                : null;
+    }
+
+    private void returnToSeed() {
+        NodeProbe primary = primaryOfClient();
+        NodeAddress seed = primary == null ? null : wayBack.found(primary);
+        if (primary != null && seed != null) {
+            watch.moved(Map.of(primary.address(), seed));
+            nodes.forget(primary::equals); // or it would take over whenever the seed's connection is cut
+        }
     }
 
     private void leaveFor(Scout.Sight better) {

@@ -25,7 +25,7 @@ record PrimaryDecision(PrimaryBelief belief, @Nullable String why) {
      *  3. It is silent, says that it is a replica, or is such an older one. Then, from the strongest evidence to the weakest:
      *     a. any witness names another in a higher epoch: epochs are only handed out by a majority, so this is news;
      *     b. it follows a primary now, in whose history it is. But if the address has led to another process, which follows a
-     *        replaced primary, that too counts only after PATIENCE;
+     *        replaced primary, that too counts only after PATIENCE. So does an unrelated primary, since a seed may be about to move;
      *     c. another primary continues its history: a node that was promoted a moment ago. Sentinels report it 0.75 to 2 s later, the
      *        other nodes of a cluster within a heartbeat of their bus. The same history under another address is the same primary.
      *        Where no node shows a history, any other primary will do, once the former is demoted or has been silent for PATIENCE;
@@ -162,7 +162,9 @@ record PrimaryDecision(PrimaryBelief belief, @Nullable String why) {
             if (followed != null && followed.answersAsPrimary() && continues(followed, current, before, evidence)) {
                 boolean ledBack =
                         evidence.otherProcess() && evidence.histories().descends(before.history(), historyOf(followed));
-                if (!ledBack || now - before.verifiedAt() >= PATIENCE) {
+                boolean unrelated =
+                        evidence.atSeed() && !evidence.histories().related(before.history(), historyOf(followed));
+                if (!(ledBack || unrelated) || now - before.verifiedAt() >= PATIENCE) {
                     String why = ledBack ? OLDER : "the former primary follows it";
                     return accept(followed.address(), before.epoch(), evidence, now, why);
                 }

@@ -88,12 +88,17 @@ final class Scout {
             return Long.MAX_VALUE;
         }
         long pause = FIRST_PAUSE << (elsewhere > 0 ? 0 : Math.min(looks, MOST_DOUBLINGS));
-        long next = lookedAt + Math.max(pause, DIAL_PAUSES * context.pace().dialPause(1, true));
+        long next = lookedAt + Math.max(pause, shortestPause(context));
         if (now - next < 0) {
             return next;
         }
         look(primary.address(), now);
         return Long.MAX_VALUE;
+    }
+
+    /** Between two looks at an address. */
+    static long shortestPause(ProbeContext context) {
+        return DIAL_PAUSES * context.pace().dialPause(1, true);
     }
 
     private void look(NodeAddress address, long now) {

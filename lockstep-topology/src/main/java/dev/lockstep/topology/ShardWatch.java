@@ -152,6 +152,7 @@ final class ShardWatch {
                 strangers,
                 settled,
                 context.histories(),
+                isAtSeed(),
                 isOtherProcess(),
                 mayLeadElsewhere());
         PrimaryDecision decision = PrimaryDecision.of(before, evidence, now);
@@ -189,11 +190,15 @@ final class ShardWatch {
 
     private boolean isOtherProcess() {
         NodeProbe probe = members.get(belief.primary());
+        return probe != null && isAtSeed() && (seeking || process == null || !process.equals(probe.runId()));
+    }
+
+    private boolean isAtSeed() {
         Deployment deployment = context.deployment();
-        return probe != null
-                && deployment.mode() == Deployment.Mode.STANDALONE
-                && deployment.seeds().contains(probe.address())
-                && (seeking || process == null || !process.equals(probe.runId()));
+        NodeAddress primary = belief.primary();
+        return deployment.mode() == Deployment.Mode.STANDALONE
+                && primary != null
+                && deployment.seeds().contains(primary);
     }
 
     private static boolean hasReplicas(NodeProbe primary) {

@@ -70,6 +70,7 @@ public final class TopologyWatcher implements AutoCloseable {
                 !needsHistory && deployment.mode() == Deployment.Mode.STANDALONE);
         this.sentinelClient = new AsyncClient(resources);
         sentinelClient.setOptions(deployment.sentinelOptions());
+        sentinelClient.allowSlowHandshakes(deployment);
         WatcherLoop loop = shared == null ? new WatcherLoop(Duration.ZERO) : shared;
         this.ownLoop = shared == null ? loop : null;
         this.seat = loop.seat(this::turn, first::completeExceptionally);

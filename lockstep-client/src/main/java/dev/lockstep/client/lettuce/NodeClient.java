@@ -1,5 +1,6 @@
 package dev.lockstep.client.lettuce;
 
+import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.LentClient;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisURI;
@@ -25,6 +26,11 @@ public final class NodeClient implements AutoCloseable {
         }
         client = new Client(resources);
         client.setOptions(options);
+    }
+
+    /** See {@link LentClient#allowSlowHandshakes}. */
+    public void allowSlowHandshakes(Deployment deployment) {
+        client.allowSlowHandshakes(deployment);
     }
 
     /** Sets the options of all later connections. They must suit the constructor too. */

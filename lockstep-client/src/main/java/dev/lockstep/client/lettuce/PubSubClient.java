@@ -1,5 +1,6 @@
 package dev.lockstep.client.lettuce;
 
+import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.LentClient;
 import io.lettuce.core.ClientOptions;
 import io.lettuce.core.RedisChannelWriter;
@@ -31,6 +32,11 @@ public final class PubSubClient implements AutoCloseable {
         this.resources = resources;
         client = new Client(resources);
         client.setOptions(options);
+    }
+
+    /** See {@link LentClient#allowSlowHandshakes}. */
+    public void allowSlowHandshakes(Deployment deployment) {
+        client.allowSlowHandshakes(deployment);
     }
 
     /** Sets the options of all later connections. */

@@ -66,6 +66,11 @@ public final class ErrorReplies {
                 && !isNotAnswered(error);
     }
 
+    /** As {@link #isNotOffered}, or the user may not run the command. */
+    public static boolean isForbidden(@Nullable String error) {
+        return isNotOffered(error) || (error != null && error.startsWith("NOPERM"));
+    }
+
     /** Whether a proxy says that it has no server for the command, which has therefore not run. */
     public static boolean isNotPassedOn(@Nullable String error) {
         return isOneOf(error, NOT_PASSED_ON);

@@ -9,6 +9,7 @@ import dev.lockstep.client.RepairPolicy;
 import dev.lockstep.client.StaleReadException;
 import dev.lockstep.client.internal.command.CommandTraits;
 import dev.lockstep.client.internal.command.KeySpec;
+import dev.lockstep.client.internal.command.Redirect;
 import dev.lockstep.client.internal.command.Request;
 import dev.lockstep.client.internal.history.Floor;
 import dev.lockstep.client.internal.history.ShardHistory;
@@ -79,6 +80,9 @@ public final class Call {
 
     /** When the call times out. Moves earlier if a durable write has its own limit for the confirmation. */
     public volatile long deadline;
+
+    /** Whether a proxy's servers have answered others since they left this call unanswered. Repeating it would then only load them. */
+    public volatile boolean lastTryAtProxy;
 
     /** Whether the codec is known to decode any bytes. If not, the reply is recorded first, and decoded where a failure is safe. */
     public boolean decodesSafely;
@@ -370,10 +374,17 @@ public final class Call {
      */
     public boolean mayWaitAfter(String proxyError) {
         return traits.isRead()
-                || (ErrorReplies.isNotPassedOn(proxyError)
-                        && keys().size() == 1
-                        && !name().startsWith("EVAL")
-                        && !name().startsWith("FCALL"));
+                ? !lastTryAtProxy || ErrorReplies.isNotPassedOn(proxyError)
+                : (ErrorReplies.isNotPassedOn(proxyError) && keys().size() == 1 && !isScript());
+    }
+
+    /** The reply's error, as the client must take it. A script may write, and then return an error such as {@code TRYAGAIN later}. */
+    public @Nullable String meaningOf(@Nullable String error) {
+        return error != null && isScript() && Redirect.isLookalike(error) ? "ERR " + error : error;
+    }
+
+    private boolean isScript() {
+        return name().startsWith("EVAL") || name().startsWith("FCALL");
     }
 
     public List<ByteBuffer> keys() {
@@ -383,9 +394,14 @@ public final class Call {
                 .toList();
     }
 
-    /** Fails a write that a proxy may have passed on to a server that did not answer. */
+    /** Fails a call that a proxy may have passed on to a server that did not answer. */
     public void failAtProxy(NodeAddress proxy, String error) {
-        fail(outcomeUnknown(name() + " was sent to " + proxy + ", whose server did not answer it (" + error + ")"));
+        String what = name() + " was sent to " + proxy + ", whose server did not answer it (" + error + ")";
+        fail(
+                traits.isRead()
+                        ? new RedisCommandTimeoutException(what
+                                + ", while other calls are answered. The command is too slow, or that server is down")
+                        : outcomeUnknown(what));
     }
 
     /** The exception for a write that may have run, after a sentence that says what happened. */

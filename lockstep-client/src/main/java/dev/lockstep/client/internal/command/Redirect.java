@@ -2,6 +2,7 @@ package dev.lockstep.client.internal.command;
 
 import dev.lockstep.topology.NodeAddress;
 import java.util.function.UnaryOperator;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -12,6 +13,13 @@ import org.jspecify.annotations.Nullable;
  * @param text the error
  */
 public record Redirect(Kind kind, int slot, @Nullable NodeAddress node, String text) {
+
+    private static final Pattern REFUSAL =
+            Pattern.compile("MOVED |ASK |TRYAGAIN|CLUSTERDOWN|READONLY|MASTERDOWN|LOADING");
+    private static final Pattern SERVERS_REFUSAL =
+            Pattern.compile("(MOVED|ASK) \\d+ \\S*:\\d+$|TRYAGAIN Multiple keys request"
+                    + "|CLUSTERDOWN (The cluster is down|Hash slot not served)|READONLY (You can't write against|Can not run script)"
+                    + "|MASTERDOWN Link with|LOADING \\w+ is loading");
 
     public enum Kind {
         /** The slot belongs to another node. */
@@ -55,6 +63,12 @@ public record Redirect(Kind kind, int slot, @Nullable NodeAddress node, String t
                 || error.startsWith("MASTERDOWN")
                 || error.startsWith("LOADING")
                 || (error.startsWith("ERR Error running script") && error.contains(": -READONLY "));
+    }
+
+    /** Whether the error begins like one that makes the client repeat a call, but is not in the servers' own words. */
+    public static boolean isLookalike(String error) {
+        return REFUSAL.matcher(error).lookingAt()
+                && !SERVERS_REFUSAL.matcher(error).lookingAt();
     }
 
     private static int slot(String error) {

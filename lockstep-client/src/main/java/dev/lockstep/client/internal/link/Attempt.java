@@ -145,7 +145,7 @@ public final class Attempt implements RedisCommand<Object, Object, Object> {
     /** The server's error line; null if the reply is no error. */
     @Nullable
     public String error() {
-        return output.getError();
+        return call == null ? output.getError() : call.meaningOf(output.getError());
     }
 
     /** The command's bytes on the wire; 0 for the client's own commands, which are short. */

@@ -145,10 +145,7 @@ public final class LinkOpener {
     }
 
     private static boolean isForbidden(CompletableFuture<?> reply) {
-        return reply.handle((answer, failure) -> {
-                    String error = ErrorReplies.of(failure);
-                    return error != null && (error.startsWith("NOPERM") || ErrorReplies.isNotOffered(error));
-                })
+        return reply.handle((answer, failure) -> ErrorReplies.isForbidden(ErrorReplies.of(failure)))
                 .getNow(false);
     }
 

@@ -30,6 +30,11 @@ public final class NodeLink implements Call.Carrier {
      * that arrives at that moment is either among them or refused. */
 
     private static final long SWEEP = TimeUnit.MILLISECONDS.toNanos(5);
+    /* A primary's link carries a PING every 10 s, so a longer quiet means that this process has stood still. A proxy may have closed the
+     * connection meanwhile. The event loop gets a moment to read that, since a write into such a socket has an unknown outcome. */
+    private static final long LONG_QUIET = TimeUnit.SECONDS.toNanos(11);
+    private static final long READ_FIRST = TimeUnit.MILLISECONDS.toNanos(1);
+
     private static final int MESSAGE_BYTES = 64 << 10;
 
     /** Decides what a link sends along with the calls, and what becomes of the replies. Runs on the link's event loop. */
@@ -207,11 +212,16 @@ public final class NodeLink implements Call.Carrier {
     }
 
     private void drain() {
+        long now = scheduler.now();
+        if (inFlight.isEmpty() && now - lastReadAt > LONG_QUIET) {
+            lastReadAt = now;
+            runIn(READ_FIRST, drain);
+            return;
+        }
         scheduled.set(false);
         if (dead) {
             return;
         }
-        long now = scheduler.now();
         List<Attempt> sending = new ArrayList<>();
         outbox.takeAll(sending);
         if (greeting == null) {

@@ -44,7 +44,7 @@ import java.util.function.IntSupplier;
 import org.jspecify.annotations.Nullable;
 
 /** The path of the calls on an exclusive connection. Each goes straight to the socket, has a deadline, and is never repeated. */
-public final class ExclusivePath implements Dispatcher {
+public final class ExclusivePath implements Dispatcher, ShardRoute.ExclusiveConnection {
 
     /* A transaction must run whole or not at all. The server ensures that for the commands that it refuses itself. But it cannot know
      * of a command that the client refused, that ended before it was sent, or that could not be written. So the event loop sends EXEC
@@ -79,13 +79,13 @@ public final class ExclusivePath implements Dispatcher {
     private static final long POLL = TimeUnit.MILLISECONDS.toNanos(2);
 
     private static final Backoff MISSES = new Backoff(1, 100, TimeUnit.MILLISECONDS);
+    private static final Backoff FAILURES = new Backoff(2, 500, TimeUnit.MILLISECONDS);
 
     private final ClientCore core;
     private final NodeAddress address;
     private final LinkIdentity identity;
     private final boolean hasHistory;
     private final Connection connection;
-    private final Consumer<String> follower = this::movedTo;
     private final ShardRoute shard;
     private final int slot;
     private volatile Policy policy;
@@ -94,6 +94,10 @@ public final class ExclusivePath implements Dispatcher {
     private final AtomicBoolean closing = new AtomicBoolean();
     private @Nullable Transaction begun; // confined to the thread that uses the connection
     private volatile boolean dead;
+
+    // Confined to the event loop.
+    private boolean usedLately;
+    private boolean inTransaction;
 
     private ExclusivePath(
             ClientCore core, LinkOpener.Greeted greeted, String process, ShardRoute shard, int slot, Policy policy) {
@@ -105,7 +109,7 @@ public final class ExclusivePath implements Dispatcher {
         this.shard = shard;
         this.slot = slot;
         this.policy = policy;
-        shard.exclusives.add(follower);
+        shard.exclusives.add(this);
         onLoop(() -> connection.onLoss(this::lost));
     }
 
@@ -119,12 +123,14 @@ public final class ExclusivePath implements Dispatcher {
         boolean interrupted = false;
         AtomicReference<@Nullable String> obstacle = new AtomicReference<>();
         try {
-            for (int misses = 0; ; ) {
+            for (int misses = 0, failures = 0; ; ) {
                 interrupted |= Thread.interrupted();
                 int slot = slotOfKeys.getAsInt();
                 ShardRoute shard = core.routes.owner(slot);
-                LinkOpener.Greeted greeted =
-                        shard == null ? null : connect(shard, deadline - core.now(), obstacle::set);
+                NodeAddress primary = shard == null ? null : shard.primary.address();
+                LinkOpener.Greeted greeted = shard == null || primary == null
+                        ? null
+                        : connect(shard, primary, deadline - core.now(), obstacle::set);
                 String process = shard == null || greeted == null ? null : shard.primary.admit(greeted.landing());
                 if (shard != null && greeted != null && process != null) {
                     ExclusivePath path = new ExclusivePath(core, greeted, process, shard, slot, policy);
@@ -148,9 +154,12 @@ public final class ExclusivePath implements Dispatcher {
                                     ? obstacle.get()
                                     : (shard == null ? core.routes.destination(Math.max(0, slot)) : shard).trouble()));
                 }
+                long pause = primary == null
+                        ? POLL
+                        : greeted == null ? FAILURES.nanos(failures++) : MISSES.nanos(misses / 2);
                 core.environment
                         .scheduler()
-                        .await(new CompletableFuture<>(), greeted == null ? POLL : MISSES.nanos(misses / 2));
+                        .await(new CompletableFuture<>(), Math.min(pause, Math.max(POLL, deadline - core.now())));
             }
         } finally {
             if (interrupted) {
@@ -160,11 +169,8 @@ public final class ExclusivePath implements Dispatcher {
     }
 
     /** Has a time limit of its own, since Lettuce's limit needs the event loop, which may be blocked or gone. */
-    private static LinkOpener.@Nullable Greeted connect(ShardRoute shard, long withinNanos, Consumer<String> failed) {
-        NodeAddress primary = shard.primary.address();
-        if (primary == null) {
-            return null;
-        }
+    private static LinkOpener.@Nullable Greeted connect(
+            ShardRoute shard, NodeAddress primary, long withinNanos, Consumer<String> failed) {
         CompletableFuture<LinkOpener.Greeted> connecting =
                 shard.context.opener.connect(primary).toCompletableFuture();
         shard.context.scheduler.await(connecting, withinNanos);
@@ -257,6 +263,8 @@ public final class ExclusivePath implements Dispatcher {
         closeWhenUnanswered(call);
         RedisCommand<?, ?, ?> observed = observed(command, entry);
         onLoop(() -> {
+            usedLately = true;
+            inTransaction = within != null;
             Transaction executed = entry.executes;
             Throwable gap = executed == null ? null : executed.gap;
             if (dead) {
@@ -334,8 +342,7 @@ public final class ExclusivePath implements Dispatcher {
     /** Runs on the event loop before the caller gets the reply, so that the session's later reads see the write. */
     private void answered(Entry entry, ObservedCommand<?, ?, ?> reply) {
         Call call = entry.call;
-
-        String error = reply.reply().getError();
+        String error = call.meaningOf(reply.reply().getError());
         Redirect redirect = shard.context.redirect(error, address);
         if (redirect != null) {
             core.routes.moved(slot, redirect, shard);
@@ -388,13 +395,10 @@ public final class ExclusivePath implements Dispatcher {
 
     private void lost() {
         dead = true;
-        shard.exclusives.remove(follower);
-
+        shard.exclusives.remove(this);
         for (Entry entry = pending.poll(); entry != null; entry = pending.poll()) {
-
             fail(entry);
         }
-
         if (!closing.get()) {
             shard.context.suspect(address, "exclusive connection lost");
         }
@@ -414,15 +418,26 @@ public final class ExclusivePath implements Dispatcher {
             connection.execute(action);
         } catch (RejectedExecutionException | IllegalStateException closedOrLost) {
             dead = true;
-            shard.exclusives.remove(follower);
+            shard.exclusives.remove(this);
         }
     }
 
     /** Closes the connection if another process has become the primary, since its writes would be lost. */
-    private void movedTo(String process) {
+    @Override
+    public void movedTo(String process) {
         if (!identity.process().equals(process)) {
             close();
         }
+    }
+
+    @Override
+    public void keepAlive() {
+        onLoop(() -> {
+            if (isOpen() && !usedLately && !inTransaction && pending.stream().allMatch(entry -> entry.call.isDone())) {
+                connection.write(OwnCommand.text(CommandType.PING));
+            }
+            usedLately = false;
+        });
     }
 
     @Override

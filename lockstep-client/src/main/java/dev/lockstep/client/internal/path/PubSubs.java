@@ -110,6 +110,7 @@ public final class PubSubs {
         this.scheduler = scheduler;
         this.routes = routes;
         this.client = new PubSubClient(resources, options(deployment));
+        client.allowSlowHandshakes(deployment);
         client.dialAfter(this::whenWorthDialling);
         routes.onNewPrimary = this::follow;
     }

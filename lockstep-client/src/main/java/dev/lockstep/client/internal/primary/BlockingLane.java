@@ -7,8 +7,10 @@ import dev.lockstep.client.internal.command.Redirect;
 import dev.lockstep.client.internal.history.Mark;
 import dev.lockstep.client.internal.link.Attempt;
 import dev.lockstep.client.internal.link.CallRouter;
+import dev.lockstep.client.internal.link.LinkOpener;
 import dev.lockstep.client.internal.link.NodeLink;
 import dev.lockstep.client.internal.link.ShardContext;
+import dev.lockstep.client.internal.runtime.Backoff;
 import dev.lockstep.topology.NodeAddress;
 import io.lettuce.core.protocol.CommandType;
 import java.util.ArrayDeque;
@@ -17,12 +19,13 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /** The lane for blocking commands. Each has a link to itself while it waits, so it delays no other call. Thread-safe. */
 public final class BlockingLane {
 
-    private static final long RETRY = TimeUnit.MILLISECONDS.toNanos(20);
+    private static final Backoff RETRY = new Backoff(20, 500, TimeUnit.MILLISECONDS);
     private static final int MOST_IDLE = 8;
     /** A load balancer or NAT drops an idle connection without a word, and a blocking command could not tell that from waiting. */
     private static final long PING_AFTER = TimeUnit.SECONDS.toNanos(1);
@@ -32,6 +35,9 @@ public final class BlockingLane {
     private final ShardContext shard;
     private final PrimaryLane primary;
     private final CallRouter router;
+
+    /** How many attempts in a row have reached no server at all. */
+    private final AtomicInteger failures = new AtomicInteger();
 
     @GuardedBy("this")
     private final Deque<Idle> idle = new ArrayDeque<>();
@@ -93,10 +99,14 @@ public final class BlockingLane {
     }
 
     private void open(NodeAddress to, Call call) {
-        shard.opener.open(to, primary::admit, new Turns()).whenComplete((made, failure) -> {
+        LinkOpener.Check check = landing -> {
+            failures.set(0);
+            return primary.admit(landing);
+        };
+        shard.opener.open(to, check, new Turns()).whenComplete((made, failure) -> {
             if (made == null) {
                 shard.suspect(to, "no connection for a blocking command");
-                retry(call);
+                retry(call, failures.getAndIncrement());
             } else if (adopt(made)) {
                 send(call, made);
             } else {
@@ -106,8 +116,12 @@ public final class BlockingLane {
     }
 
     private void retry(Call call) {
+        retry(call, 0);
+    }
+
+    private void retry(Call call, int earlierFailures) {
         call.takeBack();
-        shard.scheduler.later(RETRY, () -> submit(call));
+        shard.scheduler.later(RETRY.nanos(earlierFailures), () -> submit(call));
     }
 
     /** Registers a new link. If the lane is closed or the primary has changed meanwhile, closes the link and returns false. */

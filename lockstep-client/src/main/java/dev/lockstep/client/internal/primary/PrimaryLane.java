@@ -291,6 +291,17 @@ public final class PrimaryLane {
         withOpenLink(PrimaryTraffic::sample);
     }
 
+    /** Makes the link send a PING. */
+    public void ping() {
+        withOpenLink(PrimaryTraffic::ping);
+    }
+
+    /** Whether the link has answered a PING lately. */
+    public boolean answersPings() {
+        PrimaryTraffic of = traffic;
+        return of != null && of.answersPings();
+    }
+
     private void withOpenLink(BiConsumer<PrimaryTraffic, NodeLink> what) {
         NodeLink to = open;
         PrimaryTraffic of = traffic;
@@ -342,7 +353,11 @@ public final class PrimaryLane {
         synchronized (this) {
             keys = to == link ? proxy.keysToAsk(Stream.concat(refused.stream(), held.stream())) : List.of();
         }
-        ProxyRefusals.ask(to, keys, () -> answering(to), () -> shard.scheduler.later(PROXY_PAUSE, () -> askProxy(to)));
+        proxy.ask(to, keys, () -> answering(to), () -> shard.scheduler.later(PROXY_PAUSE, () -> askProxy(to)));
+    }
+
+    void answeredWithoutHistory(Call call) {
+        proxy.served(call::keys);
     }
 
     /** A server without a history says that it is a replica. */
@@ -412,7 +427,7 @@ public final class PrimaryLane {
         fence.close(to);
         held.addFirst(List.copyOf(refused));
         refused.clear();
-        proxy.clear();
+        proxy.release();
         held.drain(call -> sendOn(to, call));
         open = to;
     }

@@ -11,6 +11,7 @@ import dev.lockstep.client.internal.link.ShardContext;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
+import dev.lockstep.topology.internal.ErrorReplies;
 import io.lettuce.core.protocol.CommandType;
 import java.util.ArrayDeque;
 import java.util.List;
@@ -44,6 +45,7 @@ final class PrimaryTraffic implements NodeLink.Traffic, Attempt.Own {
     private static final long QUIET_INTERVAL = TimeUnit.MILLISECONDS.toNanos(4);
     private static final long FOLLOWS_WITHIN = TimeUnit.MILLISECONDS.toNanos(5);
     private static final long LAZY_INTERVAL = TimeUnit.MILLISECONDS.toNanos(500);
+    private static final long PONG_COUNTS = TimeUnit.SECONDS.toNanos(2);
     private static final long EAGER = TimeUnit.MILLISECONDS.toNanos(100);
 
     private final PrimaryLane lane;
@@ -66,6 +68,8 @@ final class PrimaryTraffic implements NodeLink.Traffic, Attempt.Own {
     private volatile boolean touched;
     private volatile boolean needed;
     private volatile boolean forced;
+    private volatile boolean pingWanted;
+    private volatile @Nullable Long pongAt;
     private boolean lazyTimerSet;
     private boolean timerSet;
     private long lastInfoAt;
@@ -119,6 +123,16 @@ final class PrimaryTraffic implements NodeLink.Traffic, Attempt.Own {
         link.wake();
     }
 
+    void ping(NodeLink link) {
+        pingWanted = true;
+        link.wake();
+    }
+
+    boolean answersPings() {
+        Long at = pongAt;
+        return at != null && shard.scheduler.now() - at < PONG_COUNTS;
+    }
+
     /** Asks for the position now if anything was sent since the last INFO, because the link will carry no further call. */
     void askLastPosition(NodeLink link) {
         if (touched) {
@@ -153,6 +167,18 @@ final class PrimaryTraffic implements NodeLink.Traffic, Attempt.Own {
 
     @Override
     public void compose(List<Attempt> batch, NodeLink link, long now) {
+        addPosition(batch, link, now);
+        if (pingWanted) { // afterwards, since it needs no position
+            pingWanted = false;
+            batch.add(new Attempt(OwnCommand.text(CommandType.PING), link, reply -> {
+                String error = reply.error();
+                boolean serves = error == null || ErrorReplies.isForbidden(error);
+                pongAt = serves ? shard.scheduler.now() : null;
+            }));
+        }
+    }
+
+    private void addPosition(List<Attempt> batch, NodeLink link, long now) {
         Mark mark = current;
         ReplicationInfo greeting = link.greeting;
         histories.begin(greeting);
@@ -260,6 +286,7 @@ final class PrimaryTraffic implements NodeLink.Traffic, Attempt.Own {
     private void answerWithoutHistory(Attempt attempt, Call call, @Nullable String error, NodeLink link) {
         if (error == null || !link.isOfProxy(error)) {
             attempt.mark = now(link);
+            lane.answeredWithoutHistory(call);
             owner.answer(attempt, call);
         } else if (call.mayWaitAfter(error)) {
             lane.waitForProxy(call, error, link);

@@ -11,12 +11,13 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
  * The keys whose calls wait because a proxy had no server for them. A proxy may have several servers, so calls on other keys go on.
- * Guarded by the lane's lock, except for {@link #error}.
+ * Guarded by the lane's lock, except for {@link #error} and {@link #served}.
  */
 final class ProxyRefusals {
 
@@ -27,17 +28,21 @@ final class ProxyRefusals {
 
     private final Set<ByteBuffer> keys = new HashSet<>();
     private boolean allKeys;
-    /** A write that meets a server which does not answer has an unknown outcome, so it had better wait. */
-    private boolean allWrites;
+    /** Reads that a server has not answered. A write would have an unknown outcome there, so all writes wait with them. */
+    private final List<Call> unanswered = new ArrayList<>();
 
     /** Where among the waiting calls the next question begins, so that each has its turn. */
     private int turn;
 
     private volatile @Nullable String error;
+    /** Whether a server has answered since the first of the waiting calls was refused. */
+    private volatile boolean served;
 
     void add(Call refused, String why) {
         error = why;
-        allWrites |= !ErrorReplies.isNotPassedOn(why);
+        if (!ErrorReplies.isNotPassedOn(why)) {
+            unanswered.add(refused);
+        }
         holds(refused.keys());
     }
 
@@ -48,7 +53,7 @@ final class ProxyRefusals {
         }
         List<ByteBuffer> own = call.keys();
         boolean passes = !own.isEmpty()
-                && (!allWrites || call.traits.isRead())
+                && (unanswered.isEmpty() || call.traits.isRead())
                 && own.stream().noneMatch(keys::contains);
         if (!passes && (!own.isEmpty() || call.traits.isWrite())) {
             holds(own);
@@ -61,9 +66,18 @@ final class ProxyRefusals {
         allKeys |= more.isEmpty() || keys.size() > MOST_KEYS;
     }
 
+    /** Notes that a server has answered for these keys. */
+    void served(Supplier<List<ByteBuffer>> answered) {
+        if (error != null && !answered.get().isEmpty()) {
+            served = true;
+        }
+    }
+
     /** Keys of waiting calls, one of which a server must answer before the calls are sent. Empty if they may simply be tried. */
     List<ByteBuffer> keysToAsk(Stream<Call> calls) {
-        List<Call> waiting = allWrites ? calls.filter(call -> !call.isDone()).toList() : List.of();
+        List<Call> waiting = unanswered.isEmpty() || served
+                ? List.of()
+                : calls.filter(call -> !call.isDone()).toList();
         List<ByteBuffer> asked = new ArrayList<>();
         for (int i = 0; i < Math.min(KEYS_PER_QUESTION, waiting.size()); i++) {
             turn = (turn + 1) % waiting.size();
@@ -77,16 +91,19 @@ final class ProxyRefusals {
     }
 
     /** Runs {@code inVain} if the proxy's servers answer for none of the keys. PING cannot tell: a proxy answers it itself. */
-    static void ask(NodeLink to, List<ByteBuffer> keys, Runnable worthTrying, Runnable inVain) {
-        AtomicBoolean unanswered = new AtomicBoolean(!keys.isEmpty());
-        for (ByteBuffer key : keys) {
+    void ask(NodeLink to, List<ByteBuffer> asked, Runnable worthTrying, Runnable inVain) {
+        AtomicBoolean silent = new AtomicBoolean(!asked.isEmpty());
+        for (ByteBuffer key : asked) {
             to.send(OwnCommand.number(CommandType.PTTL, key), reply -> {
                 if (!ErrorReplies.isNotAnswered(reply.error())) {
-                    unanswered.set(false);
+                    silent.set(false);
+                }
+                if (reply.error() == null) {
+                    served(() -> asked);
                 }
             });
         }
-        to.send(OwnCommand.text(CommandType.PING), last -> (unanswered.get() ? inVain : worthTrying).run());
+        to.send(OwnCommand.text(CommandType.PING), last -> (silent.get() ? inVain : worthTrying).run());
     }
 
     /** Calls wait already, whose keys are not known here. */
@@ -100,10 +117,17 @@ final class ProxyRefusals {
         return error;
     }
 
+    /** The calls are about to be sent again. */
+    void release() {
+        unanswered.forEach(call -> call.lastTryAtProxy |= served);
+        clear();
+    }
+
     void clear() {
         keys.clear();
         allKeys = false;
-        allWrites = false;
+        unanswered.clear();
         error = null;
+        served = false;
     }
 }

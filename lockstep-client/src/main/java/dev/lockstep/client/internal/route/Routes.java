@@ -154,7 +154,7 @@ public final class Routes {
             if (shard.ownsSlots && primary == null) {
                 return shard.trouble();
             }
-            if (shard.ownsSlots && primary != null && shard.context.isSilent(primary)) {
+            if (shard.ownsSlots && shard.isDoubted() && !shard.primary.answersPings()) {
                 return "the primary of shard " + shard.name() + " (" + primary + ") did not answer";
             }
         }

@@ -28,13 +28,24 @@ import io.lettuce.core.protocol.CommandType;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 /** One shard as a call sees it. The route chooses a lane for the call, and notes what the reply shows before the caller gets it. Thread-safe. */
 public final class ShardRoute implements CallDestination, PrimaryLane.Owner, Replicas.Owner, TrackedLane.Owner {
+
+    /** Proxies close idle connections, often after 30 s, and load balancers drop them without a word. */
+    private static final int BEATS_PER_KEEP_ALIVE = 10;
+
+    /** A connection to the primary that one caller has to itself. */
+    public interface ExclusiveConnection {
+        /** This process is the primary now. */
+        void movedTo(String process);
+
+        /** Sends a PING if the connection has been idle since the last time. */
+        void keepAlive();
+    }
 
     private static final Logger log = LoggerFactory.getLogger(ShardRoute.class);
 
@@ -46,8 +57,7 @@ public final class ShardRoute implements CallDestination, PrimaryLane.Owner, Rep
     public final GroupCommit commit;
     public final Losses losses;
 
-    /** The exclusive connections. Each takes the primary's process whenever the lane has a new link. */
-    public final Set<Consumer<String>> exclusives = ConcurrentHashMap.newKeySet();
+    public final Set<ExclusiveConnection> exclusives = ConcurrentHashMap.newKeySet();
 
     /** Whether the topology gives the shard any slot. */
     volatile boolean ownsSlots;
@@ -57,6 +67,8 @@ public final class ShardRoute implements CallDestination, PrimaryLane.Owner, Rep
 
     /** The servers that a REPLICAOF has reached. The log names each once. */
     private final Set<NodeAddress> roleChanged = ConcurrentHashMap.newKeySet();
+
+    private int beats;
 
     ShardRoute(ShardContext context, Routes routes, Limits limits) {
         this.context = context;
@@ -271,6 +283,7 @@ public final class ShardRoute implements CallDestination, PrimaryLane.Owner, Rep
         history.topologyNames(node); // before the replicas change: see agreedLineage
         if (node != null) {
             primary.primaryIs(node);
+            pingIfDoubted();
         } else {
             primary.sample(); // a link that only reads would not notice a demotion for a while
         }
@@ -306,7 +319,7 @@ public final class ShardRoute implements CallDestination, PrimaryLane.Owner, Rep
         }
         String process = link.identity.process();
         blocking.movedTo(process);
-        exclusives.forEach(exclusive -> exclusive.accept(process));
+        exclusives.forEach(exclusive -> exclusive.movedTo(process));
         tracked.follow();
         routes.onNewPrimary.run();
         replicas.resume();
@@ -323,6 +336,27 @@ public final class ShardRoute implements CallDestination, PrimaryLane.Owner, Rep
     public void replicasChanged() {
         commit.heard();
         losses.letGo();
+    }
+
+    /** Whether the lane is open, and the topology has no answer from its primary. Perhaps that only takes no new connections. */
+    boolean isDoubted() {
+        NodeAddress open = primary.address();
+        return open != null && context.isSilent(open);
+    }
+
+    private void pingIfDoubted() {
+        if (isDoubted()) {
+            primary.ping();
+        }
+    }
+
+    /** One thread must call this method once a second. */
+    public void beat() {
+        pingIfDoubted();
+        if (++beats % BEATS_PER_KEEP_ALIVE == 0) {
+            primary.ping();
+            exclusives.forEach(ExclusiveConnection::keepAlive);
+        }
     }
 
     /** Forgets calls that have ended. */

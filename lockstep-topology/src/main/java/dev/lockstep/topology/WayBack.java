@@ -1,0 +1,67 @@
+package dev.lockstep.topology;
+
+import java.time.Duration;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Brings a client back to the user's address, after a failover has taken it to an address that a server announced. It would otherwise
+ * never learn where the user's address leads next. Belongs to the watcher's thread.
+ */
+final class WayBack {
+
+    private static final long FIRST_PAUSE = Duration.ofMillis(250).toNanos();
+    private static final long LONGEST_PAUSE = Duration.ofSeconds(30).toNanos();
+
+    private final ProbeContext context;
+    private final DataNodes nodes;
+    private long lookedAt;
+    private int inVain;
+
+    WayBack(ProbeContext context, DataNodes nodes) {
+        this.context = context;
+        this.nodes = nodes;
+    }
+
+    private List<NodeAddress> seeds() {
+        List<NodeAddress> seeds = context.deployment().seeds();
+        return context.deployment().firstSeedWrites() ? seeds.subList(0, 1) : seeds;
+    }
+
+    /** The seed at which the primary should be reached from now on, or null. An address that spreads over several servers will not do. */
+    @Nullable
+    NodeAddress found(NodeProbe primary) {
+        NodeProbe seed = seeds().contains(primary.address()) ? null : seedAt(primary);
+        return seed != null && seed.isOneServer() ? seed.address() : null;
+    }
+
+    private @Nullable NodeProbe seedAt(NodeProbe primary) {
+        String process = primary.runId();
+        for (NodeAddress address : seeds()) {
+            NodeProbe seed = nodes.get(address);
+            if (seed != null && seed.state().answersAsPrimary() && process != null && process.equals(seed.runId())) {
+                return seed;
+            }
+        }
+        return null;
+    }
+
+    /** Has the seeds dialled again now and then, since an open connection stays where it is. Returns when to call again. */
+    long duty(NodeProbe primary, long now) {
+        if (seeds().contains(primary.address())) {
+            lookedAt = now;
+            inVain = 0;
+            return Long.MAX_VALUE;
+        }
+        boolean promising = seedAt(primary) != null;
+        long pause = promising ? FIRST_PAUSE : Math.min(LONGEST_PAUSE, FIRST_PAUSE << Math.min(inVain, 10));
+        long next = lookedAt + Math.max(pause, Scout.shortestPause(context));
+        if (now - next < 0) {
+            return next;
+        }
+        lookedAt = now;
+        inVain += promising ? 0 : 1;
+        seeds().forEach(seed -> nodes.missed(seed, true, now));
+        return now;
+    }
+}
