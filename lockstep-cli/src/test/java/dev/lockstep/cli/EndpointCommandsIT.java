@@ -181,6 +181,25 @@ class EndpointCommandsIT {
 
     @Tag("long")
     @Test
+    void aProxyWithoutAServerIsAnError() {
+        try (LocalDeployment own = LocalRedis.standalone().start();
+                LocalEndpoint proxy = LocalEndpoint.like(EndpointKind.ENVOY)
+                        .keepConnections(true)
+                        .start(own.primary())) {
+            assertThat(Run.of("doctor", proxy.uri()).code()).isZero();
+
+            own.primary().kill();
+
+            assertThat(List.of(Run.of("doctor", proxy.uri()), Run.of("status", "--fail-on", "error", proxy.uri())))
+                    .allSatisfy(run -> {
+                        assertThat(run.code()).isEqualTo(3);
+                        assertThat(run.out()).contains("behind the proxy for 16 of 16 keys");
+                    });
+        }
+    }
+
+    @Tag("long")
+    @Test
     void twoPrimariesBehindOneAddressAreAnError() {
         try (LocalDeployment empty = LocalRedis.standalone().start();
                 LocalEndpoint endpoint = LocalEndpoint.to(empty.primary(), servers.primary())) {

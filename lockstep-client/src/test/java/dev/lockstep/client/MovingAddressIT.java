@@ -216,6 +216,28 @@ class MovingAddressIT {
     }
 
     @Test
+    @Tag("long")
+    void aClientThatHasLeftTheRestartedPrimaryDoesNotReturnWhileTheAddressLeadsToBoth() {
+        LocalEndpoint endpoint = service.endpoint(EndpointKind.ELASTICACHE, service.first);
+        Lockstep cache = service.connect(endpoint);
+        var calls = cache.primary().sync();
+        calls.set("key", "kept");
+        LocalServer next = service.promote();
+        service.first.kill();
+        service.first.restartEmpty();
+        assertThat(calls.get("key")).isNull();
+        service.replicas.get(1).kill();
+
+        endpoint.moveTo(next, service.first, next, next, service.first);
+        await().atMost(Duration.ofSeconds(60)).until(() -> "kept".equals(calls.get("key")));
+        long seen = service.first.calls("hello");
+        await("two looks").atMost(Duration.ofSeconds(60)).until(() -> service.first.calls("hello") >= seen + 2);
+
+        await().during(Duration.ofSeconds(3)).until(() -> "kept".equals(calls.get("key")));
+        assertThat(cache.stats().failovers()).isEqualTo(2);
+    }
+
+    @Test
     void aClientAtTheRightPrimaryDoesNotFollowTheAddressToARestartedOne() {
         LocalEndpoint endpoint = service.endpoint(EndpointKind.ELASTICACHE, service.first);
         Lockstep cache = service.connect(endpoint);

@@ -125,6 +125,11 @@ public final class SimulatedWatcher implements TopologySource {
     }
 
     @Override
+    public boolean isWeighingRival() {
+        return observation.isWeighingRival();
+    }
+
+    @Override
     public long dialPause() {
         return context.pace().dialPause(Integer.MAX_VALUE, true);
     }

@@ -75,7 +75,7 @@ final class Interview {
                 Electorate.of(views),
                 doubts(told),
                 (patient && questions.contains(Question.SETTINGS) ? tried(told, heard) : TrialResults.NOTHING)
-                        .withSplit(landings.split()),
+                        .with(landings),
                 certificates.get(),
                 asker.isWithoutConfig());
     }

@@ -8,12 +8,17 @@ import dev.lockstep.topology.Role;
 import dev.lockstep.topology.Standing;
 import dev.lockstep.topology.TopologyWatcher;
 import dev.lockstep.topology.internal.AdminConnection;
+import dev.lockstep.topology.internal.ErrorReplies;
 import java.time.Duration;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Function;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -35,10 +40,14 @@ final class Landings {
     /** Enough for a primary and two replicas by turns. */
     private static final int DIALS_AT_FIRST = 3;
 
+    /** They spread over the servers of a proxy that shards. */
+    private static final int KEYS_AT_PROXY = 16;
+
     private final TopologyWatcher watcher;
     private final Set<NodeAddress> split = new HashSet<>();
     private final Set<NodeAddress> spread = new HashSet<>();
     private @Nullable Long checkedAt;
+    private @Nullable String unserved;
 
     Landings(TopologyWatcher watcher) {
         this.watcher = watcher;
@@ -78,6 +87,41 @@ final class Landings {
             checkedAt = now;
             check(primary, dials);
         }
+        unserved = null;
+        if (primary != null && primary.reachable() && primary.runId() == null && primary.info() == null) {
+            checkedAt = now;
+            unserved = askProxy(primary.address());
+        }
+    }
+
+    /** For which keys the proxy at the primary's address reached no server at the last check, and why; null if for none. */
+    @Nullable
+    String unserved() {
+        return unserved;
+    }
+
+    /** A proxy answers PING itself, so only a question about a key shows its servers. */
+    private @Nullable String askProxy(NodeAddress address) {
+        List<String> errors = onNewConnection(
+                address,
+                connection -> IntStream.range(0, KEYS_AT_PROXY)
+                        .mapToObj(key -> connection.query(
+                                server -> server.pttl("__lockstep__:" + key)
+                                        .handle((none, failure) -> errorOfProxy(failure)),
+                                why -> ""))
+                        .toList()
+                        .stream()
+                        .map(CompletableFuture::join)
+                        .filter(why -> !why.isEmpty())
+                        .toList());
+        return errors.isEmpty()
+                ? null
+                : errors.size() + " of " + KEYS_AT_PROXY + " keys that were tried: " + errors.get(0);
+    }
+
+    private static String errorOfProxy(@Nullable Throwable failure) {
+        String error = ErrorReplies.of(failure);
+        return error != null && (ErrorReplies.isNotPassedOn(error) || ErrorReplies.isNotAnswered(error)) ? error : "";
     }
 
     private void check(Node primary, int dials) {
@@ -145,15 +189,21 @@ final class Landings {
 
     /** Opens a new connection, and returns the INFO of the server that it reaches; empty if no server answers. */
     private String dial(NodeAddress address) {
+        return onNewConnection(
+                address,
+                connection -> connection
+                        .query(server -> AdminConnection.retried(() -> AdminConnection.text(server, "INFO")), why -> "")
+                        .join());
+    }
+
+    private <T> T onNewConnection(NodeAddress address, Function<AdminConnection, T> ask) {
         AdminConnection connection = new AdminConnection(
                 address.toString(),
                 () -> watcher.connect(address),
                 watcher.deployment().connectTimeout().multipliedBy(2),
                 String::valueOf);
         try {
-            return connection
-                    .query(server -> AdminConnection.retried(() -> AdminConnection.text(server, "INFO")), why -> "")
-                    .join();
+            return ask.apply(connection);
         } finally {
             // The next connection may need the server's last free place.
             connection.close().completeOnTimeout(null, 1, TimeUnit.SECONDS).join();

@@ -50,6 +50,14 @@ final class ServingRules {
                     cures.isEmpty() ? "Fix what is named here; other findings may say why" : cures);
             return;
         }
+        String unserved = facts.tried().unserved();
+        if (unserved != null) {
+            notes.error(
+                    Place.DEPLOYMENT,
+                    "no primary answers behind the proxy for " + unserved,
+                    "No application can read or write the keys of that server",
+                    "Start the servers behind the proxy");
+        }
         for (ShardServers shard : facts.shards()) {
             Server primary = shard.primary();
             if (primary != null && primary.node().reachable()) {

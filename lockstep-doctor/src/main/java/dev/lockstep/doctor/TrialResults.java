@@ -9,6 +9,7 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What was found out by trying, since settings do not show it.
@@ -18,24 +19,27 @@ import java.util.Set;
  * @param withoutVote the sentinels that refuse vote requests, each with the ACL user that lacks the right
  * @param spread the addresses that lead to several servers
  * @param split the addresses that lead to several primaries
+ * @param unserved see {@link Landings#unserved}
  */
 record TrialResults(
         Map<String, Trials.Logins> logins,
         Set<NodeAddress> open,
         Map<NodeAddress, String> withoutVote,
         Set<NodeAddress> spread,
-        Set<NodeAddress> split) {
+        Set<NodeAddress> split,
+        @Nullable String unserved) {
 
-    static final TrialResults NOTHING = new TrialResults(Map.of(), Set.of(), Map.of(), Set.of(), Set.of());
+    static final TrialResults NOTHING = new TrialResults(Map.of(), Set.of(), Map.of(), Set.of(), Set.of(), null);
 
-    TrialResults withSplit(Set<NodeAddress> addresses) {
-        return new TrialResults(logins, open, withoutVote, spread, addresses);
+    TrialResults with(Landings landings) {
+        return new TrialResults(logins, open, withoutVote, spread, landings.split(), landings.unserved());
     }
 
     /** Tries the servers that have answered. */
     static TrialResults by(
             Trials trials, List<ShardServers> shards, List<Sentinel> sentinels, Set<NodeAddress> spread) {
-        TrialResults tried = new TrialResults(new HashMap<>(), new HashSet<>(), new HashMap<>(), spread, Set.of());
+        TrialResults tried =
+                new TrialResults(new HashMap<>(), new HashSet<>(), new HashMap<>(), spread, Set.of(), null);
         for (ShardServers shard : shards) {
             List<Server> answering = shard.all()
                     .filter(server -> server.answers().answered(Set.of(Question.SETTINGS)))

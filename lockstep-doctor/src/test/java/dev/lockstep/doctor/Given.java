@@ -223,7 +223,7 @@ final class Given {
                 sentinels,
                 Electorate.of(sentinels.stream().map(Sentinel::view).toList()),
                 SlotDoubts.of(maps),
-                new TrialResults(Map.of(), open, Map.of(), Set.of(), Set.of()),
+                new TrialResults(Map.of(), open, Map.of(), Set.of(), Set.of(), null),
                 Map.of(),
                 false);
     }

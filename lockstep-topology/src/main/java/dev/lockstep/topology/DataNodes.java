@@ -66,6 +66,9 @@ final class DataNodes {
         long due = Long.MAX_VALUE;
         moved.retainAll(probes.keySet());
         for (NodeProbe probe : probes.values()) {
+            if (probe.isAboutToIdentify()) {
+                continue; // or a slow watcher would never learn where the connection has landed
+            }
             if (doubted.test(probe) || moved.contains(probe.address())) {
                 long next = probe.link.redial(now);
                 if (next == Long.MAX_VALUE) {

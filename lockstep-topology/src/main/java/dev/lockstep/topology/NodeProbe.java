@@ -321,6 +321,11 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
         return tried() && link.connection() == null;
     }
 
+    /** Whether its connection is new, and the first answer there is not overdue. */
+    boolean isAboutToIdentify() {
+        return !identified && reachable();
+    }
+
     /** Whether nothing has ever been heard from its address, not even a refusal. */
     boolean unheard() {
         Problem problem = problem();

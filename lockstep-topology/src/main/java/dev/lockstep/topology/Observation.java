@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -31,6 +32,11 @@ final class Observation {
     private final Results results;
     private final Misses misses = new Misses();
     private final Map<NodeAddress, String> suspects = new ConcurrentHashMap<>();
+
+    /** How many connections have found another primary since the last topology, and how many of them the shards know of. */
+    private final AtomicInteger unpublishedRivals = new AtomicInteger();
+
+    private int weighedRivals;
 
     private volatile ProbeContext context;
     private Shards shards;
@@ -96,8 +102,17 @@ final class Observation {
             misses.hit(address);
         } else {
             boolean lasting = misses.missed(address, now());
-            context.owner().execute(() -> shards.missed(address, seen, lasting, now()));
+            int rival = seen != null && seen.role() == Role.PRIMARY ? 1 : 0;
+            unpublishedRivals.addAndGet(rival);
+            context.owner().execute(() -> {
+                weighedRivals += rival;
+                shards.missed(address, seen, lasting, now());
+            });
         }
+    }
+
+    boolean isWeighingRival() {
+        return unpublishedRivals.get() > 0;
     }
 
     private long now() {
@@ -135,6 +150,8 @@ final class Observation {
         }
         long due = shards.duty(now);
         publish(now);
+        unpublishedRivals.addAndGet(-weighedRivals);
+        weighedRivals = 0;
         return Math.min(due, ask(now));
     }
 

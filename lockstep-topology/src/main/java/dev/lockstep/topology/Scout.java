@@ -5,6 +5,8 @@ import dev.lockstep.topology.internal.InfoText;
 import dev.lockstep.topology.internal.Patience;
 import io.lettuce.core.api.StatefulRedisConnection;
 import java.time.Duration;
+import java.util.HashSet;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
@@ -55,6 +57,9 @@ final class Scout {
     private @Nullable Sight present;
     private @Nullable String formerHistory;
     private @Nullable String rival;
+    /** The histories that were left for a better one. To return to one would spread the writes over both. */
+    private final Set<String> left = new HashSet<>();
+
     private boolean doubting;
     private boolean looking;
     private long doubtedAt;
@@ -146,8 +151,16 @@ final class Scout {
         }
         Sight found = new Sight(null, new Standing(Role.PRIMARY, info));
         if (isBetter(found, ours)) {
-            better.accept(found);
+            leave(ours, found);
         }
+    }
+
+    private void leave(Sight ours, Sight found) {
+        String history = ours.standing.history();
+        if (history != null) {
+            left.add(history);
+        }
+        better.accept(found);
     }
 
     private void judge(@Nullable Sight found) {
@@ -160,7 +173,7 @@ final class Scout {
         elsewhere = who == null || who.equals(ours.who()) ? 0 : elsewhere + 1;
         if (elsewhere > 0 && isBetter(found, ours)) {
             elsewhere = 0;
-            better.accept(found);
+            leave(ours, found);
         } else if (found.standing.info() != null) {
             elsewhere = 0;
         }
@@ -180,6 +193,8 @@ final class Scout {
                 && (history.equals(former) || histories.descends(history, former))
                 && !histories.related(own, former);
         return histories.descends(history, own)
-                || (!histories.descends(own, history) && (keepsMore || found.replicas() > ours.replicas()));
+                || (!histories.descends(own, history)
+                        && !left.contains(history)
+                        && (keepsMore || found.replicas() > ours.replicas()));
     }
 }

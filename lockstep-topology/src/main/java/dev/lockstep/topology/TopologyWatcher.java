@@ -302,6 +302,11 @@ public final class TopologyWatcher implements AutoCloseable {
         observation.landed(address, expected, seen);
     }
 
+    /** Whether a connection has {@link #landed} at another primary, and {@link #current} does not yet show what follows from that. */
+    public boolean isWeighingRival() {
+        return observation.isWeighingRival();
+    }
+
     /** The longest pause, in nanoseconds, that a caller should make between two attempts to connect to a server that answers. */
     public long dialPause() {
         return pace.dialPause(Integer.MAX_VALUE, true);

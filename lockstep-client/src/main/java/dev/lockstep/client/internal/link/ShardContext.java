@@ -117,13 +117,14 @@ public final class ShardContext {
 
     /** Whether a new connection has found the server that the topology has at its address. Tells the topology. */
     public boolean expects(Landing landing, boolean asPrimary) {
+        boolean undecided = asPrimary && isStandalone() && topology.isWeighingRival(); // before it reads the topology
         Node node = nodeAt(landing.address(), asPrimary);
         Position position = node == null ? null : node.position();
         boolean expected = node != null
                 && (!asPrimary || landing.isPrimary())
                 && landing.isAt(node.runId(), position == null ? null : position.history());
         landed(landing, expected);
-        return expected;
+        return expected && !undecided;
     }
 
     /** Tells the topology whether a new connection has found the right server. */

@@ -29,6 +29,10 @@ public interface TopologySource {
 
     void landed(NodeAddress address, boolean expected, @Nullable ReplicationInfo seen);
 
+    default boolean isWeighingRival() {
+        return false;
+    }
+
     long dialPause();
 
     long questionPause();
@@ -48,6 +52,11 @@ public interface TopologySource {
         @Override
         public void landed(NodeAddress address, boolean expected, @Nullable ReplicationInfo seen) {
             watcher.landed(address, expected, seen);
+        }
+
+        @Override
+        public boolean isWeighingRival() {
+            return watcher.isWeighingRival();
         }
 
         @Override
