@@ -256,10 +256,12 @@ class ClusterCommandsIT {
             ofShard.addListener(listener);
             messages.sync().subscribe("news");
             ofShard.sync().ssubscribe("prices");
-            cache.primary().sync().publish("news", "hello");
-            cache.primary().sync().spublish("prices", "42");
-            await().atMost(Duration.ofSeconds(5)).until(() -> heard.size() == 2);
-            assertThat(heard).containsExactlyInAnyOrder("hello", "shard 42");
+            assertThat(redis.primaries().stream().map(server -> server.command("PUBSUB", "NUMSUB", "news")))
+                    .contains(List.of("news", 1L));
+            assertThat(cache.primary().sync().spublish("prices", "42")).isEqualTo(1);
+            // Valkey drops a message that is the first one on a link of the cluster bus.
+            await().until(() -> cache.primary().sync().publish("news", "hello") >= 0 && heard.contains("hello"));
+            await().until(() -> heard.contains("shard 42"));
         }
     }
 

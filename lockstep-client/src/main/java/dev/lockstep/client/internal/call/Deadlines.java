@@ -21,6 +21,10 @@ public final class Deadlines {
 
     public static final long SWEEP = TimeUnit.MILLISECONDS.toNanos(5);
 
+    /** A sweep that is this late shows that the process has stood still. Replies that came meanwhile get a moment to be read. */
+    private static final long STALL = TimeUnit.MILLISECONDS.toNanos(250);
+
+    private static final long AFTER_STALL = TimeUnit.MILLISECONDS.toNanos(30);
     private static final int STRIPES = 4;
 
     private final Scheduler scheduler;
@@ -92,7 +96,14 @@ public final class Deadlines {
 
     private void sweepSoon() {
         if (!sweepPlanned.get() && sweepPlanned.compareAndSet(false, true)) {
-            scheduler.later(SWEEP, this::sweep);
+            long plannedAt = scheduler.now();
+            scheduler.later(SWEEP, () -> {
+                if (scheduler.now() - plannedAt > STALL) {
+                    scheduler.later(AFTER_STALL, this::sweep);
+                } else {
+                    sweep();
+                }
+            });
         }
     }
 

@@ -34,7 +34,6 @@ class DeadlinesTest {
 
                 @Override
                 public void later(long nanos, Runnable action) {
-                    assertThat(nanos).isEqualTo(Deadlines.SWEEP);
                     sweeps.add(action);
                 }
 
@@ -82,5 +81,18 @@ class DeadlinesTest {
         assertThat(now).isBetween(unanswered.deadline - Deadlines.SWEEP, unanswered.deadline);
         sweep();
         assertThat(sweeps).isEmpty();
+    }
+
+    @Test
+    void afterAStallRepliesGetOneMomentToBeRead() {
+        Call overdue = add();
+
+        now += 10 * TIMEOUT;
+        sweep();
+        assertThat(overdue.isDone()).isFalse();
+
+        now += 10 * TIMEOUT;
+        sweep();
+        assertThat(overdue.isDone()).isTrue();
     }
 }
