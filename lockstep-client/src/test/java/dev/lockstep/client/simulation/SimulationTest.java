@@ -89,6 +89,12 @@ class SimulationTest {
         keepsEveryPromise(742, Draw.of(16, "no-cluster,endpoint"));
     }
 
+    /** Without a history, a frozen server says where the subscriber has landed only after the failover. */
+    @Test
+    void aLateLandingDoesNotKeepTheSubscriberAtTheFormerPrimary() {
+        keepsEveryPromise(9941, Draw.of(16, "no-cluster,endpoint"));
+    }
+
     @Test
     void aSeedRepeatsExactly() {
         for (long seed = 1; seed <= 50; seed++) {

@@ -24,6 +24,9 @@ public final class Subscriber {
     /** The primary's process at the time at which the socket was found right. */
     private @Nullable String process;
 
+    /** The same when the socket was opened; null if there was none. */
+    private @Nullable String dialledAt;
+
     private boolean judged;
     private int misses;
 
@@ -36,6 +39,7 @@ public final class Subscriber {
     /** A new socket is open. */
     public synchronized void dialled() {
         landing = null;
+        dialledAt = shard.get().primary.process();
     }
 
     /** The new socket has found this server. */
@@ -53,7 +57,7 @@ public final class Subscriber {
         ShardRoute route = shard.get();
         String primary = route.primary.process();
         Landing at = landing;
-        boolean fresh = !judged;
+        boolean fresh = !judged && (dialledAt == null || dialledAt.equals(primary));
         judged = true;
         if (at == null || primary == null || primary.equals(process)) {
             return;
