@@ -120,9 +120,14 @@ final class StatusCommand implements Callable<Integer> {
         Snapshot snapshot = observation.settledSnapshot();
         DeploymentStatus status = of(observation, snapshot);
         show(status, output::lines, output);
-        return failOn != null && failOn.isReached(DeploymentStatus.findings(snapshot, status.backup()))
-                ? ExitCode.FINDINGS
-                : ExitCode.OK;
+        if (failOn != null) {
+            return failOn.isReached(DeploymentStatus.findings(snapshot, status.backup()))
+                    ? ExitCode.FINDINGS
+                    : ExitCode.OK;
+        }
+        boolean onlyProxyAnswers = snapshot.findings().stream()
+                .anyMatch(finding -> finding.code().equals("no-primary") && finding.shard() == null);
+        return onlyProxyAnswers ? ExitCode.CANNOT_CONNECT : ExitCode.OK;
     }
 
     private DeploymentStatus of(Observation observation, Snapshot snapshot) {

@@ -195,6 +195,7 @@ class EndpointCommandsIT {
                         assertThat(run.code()).isEqualTo(3);
                         assertThat(run.out()).contains("behind the proxy for 16 of 16 keys");
                     });
+            assertThat(Run.of("status", proxy.uri()).code()).isEqualTo(4);
         }
     }
 

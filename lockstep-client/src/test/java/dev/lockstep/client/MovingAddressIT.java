@@ -109,6 +109,8 @@ class MovingAddressIT {
         cache.primary().sync().set("key", "blue");
         assertThat(cache.topology().shards().get(0).primary().address().port()).isEqualTo(next.port());
 
+        cache.pubSub().sync().subscribe("news");
+
         endpoint.moveTo(next);
         await().atMost(Duration.ofSeconds(60))
                 .until(() ->
@@ -116,6 +118,8 @@ class MovingAddressIT {
 
         assertThat(cache.primary().sync().get("key")).isEqualTo("blue");
         assertThat(cache.stats().failovers()).isEqualTo(1);
+        assertThat(next.command("PUBLISH", "news", "1")).isEqualTo(1L);
+        assertThat(next.calls("subscribe")).as("the subscriber has stayed").isEqualTo(1);
         try (LocalDeployment green = LocalRedis.standalone().start()) {
             green.primary().command("SET", "key", "green");
             endpoint.moveTo(green.primary());

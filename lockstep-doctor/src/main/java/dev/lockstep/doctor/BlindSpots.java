@@ -78,7 +78,7 @@ final class BlindSpots {
                 facts.shards().stream()
                         .flatMap(shard -> Stream.ofNullable(shard.primary()))
                         .filter(primary -> primary.node().reachable())
-                        .forEach(primary -> ofService(rule.code(), primary, reasons));
+                        .forEach(primary -> ofService(rule.code(), facts, primary, reasons));
             }
             reasons.forEach((where, why) -> all.add(new NotChecked(rule.code(), where, why)));
         }
@@ -104,12 +104,16 @@ final class BlindSpots {
         }
     }
 
-    private static void ofService(String code, Server primary, Map<String, String> reasons) {
+    private static void ofService(String code, ObservedFacts facts, Server primary, Map<String, String> reasons) {
         String where = primary.where().name();
         String field = FIELDS.get(code);
         String setting = SETTINGS.get(code);
-        if (code.equals("no-primary") && primary.info().text("role").isEmpty()) {
-            reasons.putIfAbsent(where, "it answers PING, which a proxy may do without any server behind it");
+        if (code.equals("no-primary")
+                && primary.info().text("role").isEmpty()
+                && facts.tried().unserved() == null) {
+            reasons.putIfAbsent(
+                    where,
+                    "a proxy shows a missing server only if it reports an error for one of the keys that were tried");
         } else if (Service.OF_THE_PROVIDER.contains(code)) {
             reasons.putIfAbsent(where, "a service or a proxy does not show how its servers are run");
         } else if (field != null && !primary.info().values().containsKey(field)) {

@@ -41,13 +41,16 @@ final class Landings {
     private static final int DIALS_AT_FIRST = 3;
 
     /** They spread over the servers of a proxy that shards. */
-    private static final int KEYS_AT_PROXY = 16;
+    static final int KEYS_AT_PROXY = 16;
+
+    /** For how many of those keys a proxy has reached no server, and its first error. */
+    record Unserved(int keys, String error) {}
 
     private final TopologyWatcher watcher;
     private final Set<NodeAddress> split = new HashSet<>();
     private final Set<NodeAddress> spread = new HashSet<>();
     private @Nullable Long checkedAt;
-    private @Nullable String unserved;
+    private @Nullable Unserved unserved;
 
     Landings(TopologyWatcher watcher) {
         this.watcher = watcher;
@@ -94,14 +97,14 @@ final class Landings {
         }
     }
 
-    /** For which keys the proxy at the primary's address reached no server at the last check, and why; null if for none. */
+    /** Null if the last check found no proxy, or one that reached a server for each key. */
     @Nullable
-    String unserved() {
+    Unserved unserved() {
         return unserved;
     }
 
     /** A proxy answers PING itself, so only a question about a key shows its servers. */
-    private @Nullable String askProxy(NodeAddress address) {
+    private @Nullable Unserved askProxy(NodeAddress address) {
         List<String> errors = onNewConnection(
                 address,
                 connection -> IntStream.range(0, KEYS_AT_PROXY)
@@ -114,9 +117,7 @@ final class Landings {
                         .map(CompletableFuture::join)
                         .filter(why -> !why.isEmpty())
                         .toList());
-        return errors.isEmpty()
-                ? null
-                : errors.size() + " of " + KEYS_AT_PROXY + " keys that were tried: " + errors.get(0);
+        return errors.isEmpty() ? null : new Unserved(errors.size(), errors.get(0));
     }
 
     private static String errorOfProxy(@Nullable Throwable failure) {

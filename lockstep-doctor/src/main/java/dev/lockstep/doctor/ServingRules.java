@@ -50,11 +50,14 @@ final class ServingRules {
                     cures.isEmpty() ? "Fix what is named here; other findings may say why" : cures);
             return;
         }
-        String unserved = facts.tried().unserved();
+        Landings.Unserved unserved = facts.tried().unserved();
         if (unserved != null) {
             notes.error(
-                    Place.DEPLOYMENT,
-                    "no primary answers behind the proxy for " + unserved,
+                    unserved.keys() == Landings.KEYS_AT_PROXY
+                            ? Place.DEPLOYMENT
+                            : facts.shards().get(0).where(),
+                    "no primary answers behind the proxy for " + unserved.keys() + " of " + Landings.KEYS_AT_PROXY
+                            + " keys that were tried: " + unserved.error(),
                     "No application can read or write the keys of that server",
                     "Start the servers behind the proxy");
         }

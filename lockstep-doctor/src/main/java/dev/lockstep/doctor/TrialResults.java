@@ -27,7 +27,7 @@ record TrialResults(
         Map<NodeAddress, String> withoutVote,
         Set<NodeAddress> spread,
         Set<NodeAddress> split,
-        @Nullable String unserved) {
+        Landings.@Nullable Unserved unserved) {
 
     static final TrialResults NOTHING = new TrialResults(Map.of(), Set.of(), Map.of(), Set.of(), Set.of(), null);
 

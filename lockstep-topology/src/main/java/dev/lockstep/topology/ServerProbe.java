@@ -18,6 +18,8 @@ import org.jspecify.annotations.Nullable;
  */
 abstract class ServerProbe<C extends StatefulConnection<String, String>, A> implements ProbeConnection.Events<C> {
 
+    static final String NO_ANSWER_WITHIN = "no answer within ";
+
     final NodeAddress address;
     final ProbeContext context;
     final ProbeConnection<C> link;
@@ -125,7 +127,7 @@ abstract class ServerProbe<C extends StatefulConnection<String, String>, A> impl
         AsyncClient client = style.sentinel() ? context.sentinelClient() : context.client();
         Patience.Reader reader = Patience.on(client.eventLoopOf(connection));
         Problem late = Problem.late(
-                "no answer within " + context.deployment().socketTimeout().toMillis() + " ms");
+                NO_ANSWER_WITHIN + context.deployment().socketTimeout().toMillis() + " ms");
         Patience.expect(mine, context.socketTimeout() / 2, reader, () -> {
             whileUnderWay(mine, () -> failed(late));
             Patience.expect(

@@ -136,6 +136,8 @@ final class Commands {
                 return keys.stream().map(server::value).toList();
             case "PTTL":
                 return old == null ? -2L : -1L;
+            case "PFCOUNT":
+                return 0L;
             case "SET":
                 request.write(key, words.get(2));
                 return "OK";

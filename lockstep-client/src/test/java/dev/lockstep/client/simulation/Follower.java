@@ -81,8 +81,7 @@ final class Follower {
             subscriber.follow();
         } else {
             address = to;
-            subscriber.dialled();
-            disconnect();
+            subscriber.movedTo(to);
         }
     }
 }

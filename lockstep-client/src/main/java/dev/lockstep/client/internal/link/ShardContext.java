@@ -100,6 +100,12 @@ public final class ShardContext {
         return node != null && node.reachable();
     }
 
+    /** Whether the topology has this landing's process as the primary at the address. */
+    public boolean leadsTo(NodeAddress address, Landing landing) {
+        Node node = nodeAt(address, true);
+        return node != null && node.runId() != null && node.runId().equals(landing.runId());
+    }
+
     private @Nullable Node nodeAt(NodeAddress address, boolean onlyPrimaries) {
         for (Shard shard : topology.current().shards()) {
             Node node = shard.primary();

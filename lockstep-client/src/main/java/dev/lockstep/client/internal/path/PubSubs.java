@@ -278,8 +278,7 @@ public final class PubSubs {
             // Lettuce reconnects to the new address, and subscribes again.
             following.uri.setHost(to.host());
             following.uri.setPort(to.port());
-            following.subscriber.dialled();
-            endpoint(following).disconnect();
+            following.subscriber.movedTo(to);
         } else if (!isClosed(following)) {
             following.subscriber.follow();
         }

@@ -3,6 +3,7 @@ package dev.lockstep.client.internal.path;
 import dev.lockstep.client.internal.link.Landing;
 import dev.lockstep.client.internal.route.ShardRoute;
 import dev.lockstep.client.internal.runtime.Backoff;
+import dev.lockstep.topology.NodeAddress;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
@@ -40,6 +41,17 @@ public final class Subscriber {
     public synchronized void dialled() {
         landing = null;
         dialledAt = shard.get().primary.process();
+    }
+
+    /** The primary has another address. Replaces the socket, unless that is only another way to the same process. */
+    public void movedTo(NodeAddress address) {
+        synchronized (this) {
+            if (landing != null && shard.get().context.leadsTo(address, landing)) {
+                return;
+            }
+            dialled();
+        }
+        reconnect.run();
     }
 
     /** The new socket has found this server. */
