@@ -24,6 +24,7 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
+import org.junit.jupiter.params.provider.ValueSource;
 
 /** An address is not a server: it may move, or spread its connections. */
 class MovingAddressIT {
@@ -128,9 +129,10 @@ class MovingAddressIT {
         }
     }
 
-    @Test
+    @ParameterizedTest(name = "The address moves late: {0}")
+    @ValueSource(booleans = {false, true})
     @Tag("long")
-    void aDemotedPrimaryDoesNotLeadTheClientToOtherDataWhileTheAddressIsAboutToMove() {
+    void aDemotedPrimaryThatFollowsOtherDataDoesNotKeepTheClientFromItsOwn(boolean late) {
         try (LocalDeployment other = LocalRedis.standalone().start()) {
             other.primary().command("SET", "key", "foreign");
             LocalServer hidden = service.replicas.get(0);
@@ -147,9 +149,14 @@ class MovingAddressIT {
             var hasty = cache.primary().within(Duration.ofSeconds(1)).sync();
             assertThatThrownBy(() -> hasty.set("key", "astray")).isInstanceOf(NoPrimaryException.class);
 
+            if (late) {
+                assertThat(cache.primary().sync().get("key")).isEqualTo("foreign");
+            }
+
             endpoint.moveTo(next);
 
-            assertThat(cache.primary().sync().get("key")).isEqualTo("own");
+            await().atMost(Duration.ofSeconds(60))
+                    .until(() -> "own".equals(cache.primary().sync().get("key")));
         }
     }
 

@@ -71,7 +71,7 @@ class StrainedEndpointIT {
     }
 
     @Test
-    void aWriteAfterALongStallIsNotSentIntoAConnectionThatWasClosedMeanwhile() throws Exception {
+    void aWriteAfterAStallIsNotSentIntoAConnectionThatWasClosedMeanwhile() throws Exception {
         try (LocalDeployment redis = LocalRedis.standalone().start();
                 Lockstep cache = Lockstep.connect(redis.uri())) {
             LocalServer server = redis.primary();
@@ -82,7 +82,7 @@ class StrainedEndpointIT {
             CompletionStage<Long> write = calls.get("counter").thenCompose(none -> {
                 await().atMost(Duration.ofMinutes(1))
                         .until(() -> String.valueOf(server.command("CLIENT", "LIST", "ID", id))
-                                .matches("(?s).* idle=(1[3-9]|[2-9]\\d) .*"));
+                                .matches("(?s).* idle=([3-9]|\\d\\d+) .*"));
                 server.command("CLIENT", "KILL", "ID", id);
                 return calls.incr("counter");
             });

@@ -122,7 +122,12 @@ final class Landings {
 
     private static String errorOfProxy(@Nullable Throwable failure) {
         String error = ErrorReplies.of(failure);
-        return error != null && (ErrorReplies.isNotPassedOn(error) || ErrorReplies.isNotAnswered(error)) ? error : "";
+        return error != null
+                        && (error.startsWith("NOAUTH")
+                                || ErrorReplies.isNotPassedOn(error)
+                                || ErrorReplies.isNotAnswered(error))
+                ? error
+                : "";
     }
 
     private void check(Node primary, int dials) {

@@ -59,7 +59,7 @@ final class ServingRules {
                     "no primary answers behind the proxy for " + unserved.keys() + " of " + Landings.KEYS_AT_PROXY
                             + " keys that were tried: " + unserved.error(),
                     "No application can read or write the keys of that server",
-                    "Start the servers behind the proxy");
+                    "See why the proxy cannot use its servers");
         }
         for (ShardServers shard : facts.shards()) {
             Server primary = shard.primary();

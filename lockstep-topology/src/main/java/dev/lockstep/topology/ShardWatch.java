@@ -270,9 +270,9 @@ final class ShardWatch {
             return "has no primary yet, and calls to it wait: "
                     + diagnosis.get().exception().getMessage();
         }
-        String others = "; no other has taken over, and calls to it wait";
+        String others = "; no other has taken over";
         if (belief.demoted()) {
-            return "has no primary: " + belief.primary() + " " + whyDemoted() + others;
+            return "has no primary: " + belief.primary() + " " + whyDemoted() + others + ", and calls to it wait";
         }
         Problem problem = primary == null ? null : primary.problem();
         String why = problem == null ? "it is not asked any more" : problem.text();

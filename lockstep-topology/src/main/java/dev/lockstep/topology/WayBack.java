@@ -3,6 +3,8 @@ package dev.lockstep.topology;
 import java.time.Duration;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /**
  * Brings a client back to the user's address, after a failover has taken it to an address that a server announced. It would otherwise
@@ -10,11 +12,17 @@ import org.jspecify.annotations.Nullable;
  */
 final class WayBack {
 
+    private static final Logger LOG = LoggerFactory.getLogger(WayBack.class);
+
     private static final long FIRST_PAUSE = Duration.ofMillis(250).toNanos();
     private static final long LONGEST_PAUSE = Duration.ofSeconds(30).toNanos();
 
     private final ProbeContext context;
     private final DataNodes nodes;
+    /** The history of the last primary at a seed. */
+    private @Nullable String home;
+
+    private @Nullable String rival;
     private long lookedAt;
     private int inVain;
 
@@ -36,19 +44,42 @@ final class WayBack {
     }
 
     private @Nullable NodeProbe seedAt(NodeProbe primary) {
-        String process = primary.runId();
         for (NodeAddress address : seeds()) {
             NodeProbe seed = nodes.get(address);
-            if (seed != null && seed.state().answersAsPrimary() && process != null && process.equals(seed.runId())) {
+            if (seed != null && seed.state().answersAsPrimary() && isWanted(seed, primary)) {
                 return seed;
             }
         }
         return null;
     }
 
+    /** Whether the seed leads to the same process, or to the client's own data where the primary has none of them. */
+    private boolean isWanted(NodeProbe seed, NodeProbe primary) {
+        String theirs = seed.state().history();
+        String ours = primary.state().history();
+        if (theirs == null || ours == null) {
+            return false;
+        }
+        HistoryGraph histories = context.histories();
+        if (theirs.equals(ours)
+                || (home != null && histories.descends(theirs, home) && !histories.related(ours, home))) {
+            return seed.runId() != null;
+        }
+        if (!histories.related(theirs, ours) && !theirs.equals(rival)) {
+            rival = theirs;
+            LOG.warn(
+                    "{} leads to a primary with other data. Calls stay at {}, to which a failover has taken them. If the address is"
+                            + " right, restart this application",
+                    seed.address(),
+                    primary.address());
+        }
+        return false;
+    }
+
     /** Has the seeds dialled again now and then, since an open connection stays where it is. Returns when to call again. */
     long duty(NodeProbe primary, long now) {
         if (seeds().contains(primary.address())) {
+            home = primary.state().history();
             lookedAt = now;
             inVain = 0;
             return Long.MAX_VALUE;

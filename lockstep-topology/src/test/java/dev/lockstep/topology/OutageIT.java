@@ -61,7 +61,7 @@ class OutageIT {
             assertThat(lines.told).hasSize(2);
             assertThat(lines.told.get(0))
                     .startsWith("WARN Shard " + name + " has a primary that does not answer, " + name + ": ")
-                    .endsWith("; no other has taken over, and calls to it wait");
+                    .endsWith("; no other has taken over");
             assertThat(lines.told.get(1))
                     .matches("INFO Shard " + name + " has a primary that answers again, after \\d+\\.\\d s");
         }

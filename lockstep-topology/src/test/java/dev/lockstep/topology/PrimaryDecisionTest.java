@@ -517,6 +517,16 @@ class PrimaryDecisionTest {
         return PrimaryDecision.of(before, evidence(), now).belief();
     }
 
+    @Test
+    void the_same_history_under_another_address_counts_only_if_it_has_answered_since() {
+        silent(A, "h");
+        primary(B, "h", null, 900);
+        assertThat(decide(A_IN_5, SOON).primary()).isEqualTo(A);
+
+        primary(B, "h", null, 1500);
+        assertThat(decide(A_IN_5, SOON).primary()).isEqualTo(B);
+    }
+
     private Evidence evidence() {
         for (NodeState node : nodes.values()) {
             if (node.info() != null) {

@@ -1,6 +1,7 @@
 package dev.lockstep.client.lettuce;
 
 import dev.lockstep.client.internal.runtime.Connection;
+import dev.lockstep.topology.internal.Patience;
 import io.lettuce.core.StatefulRedisConnectionImpl;
 import io.lettuce.core.api.push.PushListener;
 import io.lettuce.core.codec.ByteArrayCodec;
@@ -51,6 +52,16 @@ public final class NodeConnection extends StatefulRedisConnectionImpl<byte[], by
     @Override
     public void execute(Runnable task) {
         eventLoop().execute(task);
+    }
+
+    /** Netty polls its sockets before it takes up scheduled tasks. */
+    @Override
+    public void afterReading(Runnable task) {
+        Patience.on(eventLoop()).later(0, () -> {
+            if (writer.isActive()) {
+                task.run();
+            }
+        });
     }
 
     @Override

@@ -153,6 +153,11 @@ final class NodeWriter implements RedisChannelWriter {
         }
     }
 
+    boolean isActive() {
+        Channel channel = channel();
+        return channel != null && channel.isActive();
+    }
+
     /** Runs the hook on the event loop whenever bytes arrive. */
     void onRead(Runnable hook) {
         Channel channel = channel();

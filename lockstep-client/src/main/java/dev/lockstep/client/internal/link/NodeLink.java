@@ -30,10 +30,9 @@ public final class NodeLink implements Call.Carrier {
      * that arrives at that moment is either among them or refused. */
 
     private static final long SWEEP = TimeUnit.MILLISECONDS.toNanos(5);
-    /* A primary's link carries a PING every 10 s, so a longer quiet means that this process has stood still. A proxy may have closed the
-     * connection meanwhile. The event loop gets a moment to read that, since a write into such a socket has an unknown outcome. */
-    private static final long LONG_QUIET = TimeUnit.SECONDS.toNanos(11);
-    private static final long READ_FIRST = TimeUnit.MILLISECONDS.toNanos(1);
+    /* After a quiet time the link reads before it writes. This process may have stood still while a proxy closed the connection, and a
+     * write into such a socket has an unknown outcome. */
+    private static final long QUIET = TimeUnit.SECONDS.toNanos(1);
 
     private static final int MESSAGE_BYTES = 64 << 10;
 
@@ -213,9 +212,9 @@ public final class NodeLink implements Call.Carrier {
 
     private void drain() {
         long now = scheduler.now();
-        if (inFlight.isEmpty() && now - lastReadAt > LONG_QUIET) {
+        if (inFlight.isEmpty() && now - lastReadAt > QUIET) {
             lastReadAt = now;
-            runIn(READ_FIRST, drain);
+            connection.afterReading(drain);
             return;
         }
         scheduled.set(false);

@@ -94,6 +94,7 @@ public final class ExclusivePath implements Dispatcher, ShardRoute.ExclusiveConn
     private final AtomicBoolean closing = new AtomicBoolean();
     private @Nullable Transaction begun; // confined to the thread that uses the connection
     private volatile boolean dead;
+    private volatile String closed = " is closed";
 
     // Confined to the event loop.
     private boolean usedLately;
@@ -245,7 +246,7 @@ public final class ExclusivePath implements Dispatcher, ShardRoute.ExclusiveConn
         }
         if (dead || closing.get()) {
             call.fail(new NotSentException(call.name() + " was not sent: this exclusive connection to " + address
-                    + (dead ? " was lost" : " is closed") + ". Open another one with Lockstep.exclusive()"));
+                    + (closing.get() ? closed : " was lost") + ". Open another one with Lockstep.exclusive()"));
             return;
         }
         Transaction open = begun;
@@ -315,6 +316,7 @@ public final class ExclusivePath implements Dispatcher, ShardRoute.ExclusiveConn
                 if (failure instanceof RedisCommandTimeoutException
                         || failure instanceof OutcomeUnknownException
                         || failure instanceof CancellationException) {
+                    closed = " was closed, since " + call.name() + " had ended without a reply";
                     call.runFence();
                     close();
                 }
@@ -426,6 +428,7 @@ public final class ExclusivePath implements Dispatcher, ShardRoute.ExclusiveConn
     @Override
     public void movedTo(String process) {
         if (!identity.process().equals(process)) {
+            closed = " was lost";
             close();
         }
     }

@@ -17,6 +17,11 @@ public interface Connection {
      * was lost before the first task. */
     void execute(Runnable task);
 
+    /** Runs the task after the event loop has read the socket once more, unless that shows it closed. Only for the event loop. */
+    default void afterReading(Runnable task) {
+        execute(task);
+    }
+
     boolean isEventLoop(Thread thread);
 
     /** Runs the hook whenever bytes arrive. */
