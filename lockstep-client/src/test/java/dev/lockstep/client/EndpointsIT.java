@@ -129,10 +129,10 @@ class EndpointsIT {
     @Test
     void aProxyThatClosesTheConnectionAtACommandFailsOnlyThatCall() {
         LocalEndpoint proxy =
-                shared.endpoint(LocalEndpoint.like(EndpointKind.TWEMPROXY).closeAt("KEYS"), shared.first);
+                shared.endpoint(LocalEndpoint.like(EndpointKind.TWEMPROXY).closeAt("DBSIZE"), shared.first);
         var calls = shared.connect(proxy).primary().sync();
 
-        assertThatThrownBy(() -> calls.keys("*"))
+        assertThatThrownBy(calls::dbsize)
                 .isInstanceOf(RefusedException.class)
                 .hasMessageContaining("a command that it does not support");
         assertThat(calls.set("key", "1")).isEqualTo("OK");
