@@ -63,7 +63,9 @@ class StrainedEndpointIT {
             cache.primary().sync().configSet("maxclients", "1");
 
             assertThatThrownBy(hasty::exclusive).isInstanceOf(NoPrimaryException.class);
-            assertThatThrownBy(() -> hasty.sync().blpop(1, "jobs")).isInstanceOf(NotSentException.class);
+            assertThatThrownBy(() -> hasty.sync().blpop(1, "jobs"))
+                    .isInstanceOf(NotSentException.class)
+                    .hasMessageContaining("no connection of its own");
 
             assertThat(new InfoText(cache.primary().sync().info("stats")).number("rejected_connections", 0))
                     .isBetween(2L, 30L);

@@ -2,6 +2,7 @@ package dev.lockstep.client.internal.primary;
 
 import com.google.errorprone.annotations.concurrent.GuardedBy;
 import dev.lockstep.client.internal.call.Call;
+import dev.lockstep.client.internal.call.CallDestination;
 import dev.lockstep.client.internal.command.OwnCommand;
 import dev.lockstep.client.internal.command.Redirect;
 import dev.lockstep.client.internal.history.Mark;
@@ -12,6 +13,7 @@ import dev.lockstep.client.internal.link.NodeLink;
 import dev.lockstep.client.internal.link.ShardContext;
 import dev.lockstep.client.internal.runtime.Backoff;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.Causes;
 import io.lettuce.core.protocol.CommandType;
 import java.util.ArrayDeque;
 import java.util.Deque;
@@ -23,7 +25,7 @@ import java.util.concurrent.atomic.AtomicInteger;
 import org.jspecify.annotations.Nullable;
 
 /** The lane for blocking commands. Each has a link to itself while it waits, so it delays no other call. Thread-safe. */
-public final class BlockingLane {
+public final class BlockingLane implements CallDestination {
 
     private static final Backoff RETRY = new Backoff(20, 500, TimeUnit.MILLISECONDS);
     private static final int MOST_IDLE = 8;
@@ -38,6 +40,9 @@ public final class BlockingLane {
 
     /** How many attempts in a row have reached no server at all. */
     private final AtomicInteger failures = new AtomicInteger();
+
+    /** Why the last attempt to open a link has failed; null if it has not. */
+    private volatile @Nullable String obstacle;
 
     @GuardedBy("this")
     private final Deque<Idle> idle = new ArrayDeque<>();
@@ -54,10 +59,18 @@ public final class BlockingLane {
         this.router = router;
     }
 
+    @Override
+    public String trouble() {
+        String why = obstacle;
+        return why == null || primary.address() == null ? primary.trouble() : why;
+    }
+
+    @Override
     public void submit(Call call) {
         if (call.isDone()) {
             return;
         }
+        call.goesTo(this);
         if (router.hasLeft(call)) {
             router.passOn(call);
             return;
@@ -104,6 +117,9 @@ public final class BlockingLane {
             return primary.admit(landing);
         };
         shard.opener.open(to, check, new Turns()).whenComplete((made, failure) -> {
+            obstacle = failure == null
+                    ? null
+                    : "no connection of its own to " + to + " could be made (" + Causes.rootText(failure) + ")";
             if (made == null) {
                 shard.suspect(to, "no connection for a blocking command");
                 retry(call, failures.getAndIncrement());
