@@ -102,8 +102,16 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
         CompletableFuture<@Nullable String> counted = clients;
         String process = runId;
         Abilities known = abilities;
+        ReplicationInfo before = info();
+        // After a promotion calls wait for this answer, so the further round trip is left to the next poll.
+        boolean hurried = urgent
+                && before != null
+                && before.role() == Role.REPLICA
+                && context.deployment().mode() != Deployment.Mode.STANDALONE;
         return CompletableFuture.allOf(replication, persistence, server, counted, nodes, preferred)
-                .thenCompose(done -> abilities(connection, replication.join(), server.join(), process, known))
+                .thenCompose(done -> hurried
+                        ? CompletableFuture.<@Nullable Abilities>completedFuture(null)
+                        : abilities(connection, replication.join(), server.join(), process, known))
                 .thenApply(offered -> new Answer(
                         replication.join(),
                         persistence.join(),
