@@ -19,6 +19,9 @@ final class ClientPace implements Pace {
     /** A sentinel's events bring the news, and a replica's map has only its own role first. Its INFO shows that too. */
     private static final long SELDOM = Duration.ofSeconds(5).toNanos();
 
+    /** A lost connection shows at once all the same, and a call finds a silent server by itself. */
+    private static final long UNUSED = Duration.ofSeconds(10).toNanos();
+
     /** A turn looks at every node, so one turn takes all answers that come this soon after the polls. */
     private static final long LINGER = Duration.ofMillis(5).toNanos();
 
@@ -42,7 +45,7 @@ final class ClientPace implements Pace {
         if (news && now - lingersUntil < 0 && now - startedAt > AT_REST) {
             return lingersUntil;
         }
-        return Math.min(whole.applyAsLong(now), nextPoll(now, inUse.getAsBoolean() ? AT_REST : SELDOM));
+        return Math.min(whole.applyAsLong(now), nextPoll(now, whileInUse(AT_REST)));
     }
 
     @Override
@@ -57,12 +60,16 @@ final class ClientPace implements Pace {
 
     @Override
     public long atRest(Deployment deployment) {
-        return inUse.getAsBoolean() ? atRest : SELDOM;
+        return whileInUse(atRest);
     }
 
     @Override
     public long sentinelAtRest() {
-        return SELDOM;
+        return whileInUse(SELDOM);
+    }
+
+    private long whileInUse(long interval) {
+        return inUse.getAsBoolean() ? interval : UNUSED;
     }
 
     @Override
@@ -98,9 +105,9 @@ final class ClientPace implements Pace {
 
     @Override
     public void wantMaps(Collection<NodeProbe> probes, boolean changed, long now) {
-        long ofPrimary = inUse.getAsBoolean() ? AT_REST : SELDOM;
         for (NodeProbe probe : probes) {
-            if (now - nextPoll(probe.mapAskedAt(), probe.state().answersAsReplica() ? SELDOM : ofPrimary) >= 0) {
+            if (now - nextPoll(probe.mapAskedAt(), whileInUse(probe.state().answersAsReplica() ? SELDOM : AT_REST))
+                    >= 0) {
                 probe.wantMap();
             }
         }

@@ -9,7 +9,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 class ClientPaceTest {
 
     @ParameterizedTest
-    @CsvSource({"false, true, 1", "false, false, 5", "true, false, 1"})
+    @CsvSource({"false, true, 1", "false, false, 10", "true, false, 1"})
     void aClientThatNobodyUsesAsksAndWakesSeldomUnlessItHasAHeartbeat(boolean heartbeat, boolean inUse, int seconds) {
         Deployment usual = Deployment.parse("redis://localhost");
         Deployment deployment =
