@@ -15,6 +15,7 @@ import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /**
  * Ends each handshake of a client that the server has not answered within the connect timeout, counted with {@link Patience}. Thread-safe.
@@ -63,10 +64,15 @@ final class HandshakeLimit implements NettyCustomizer {
         SocketAddress server = channel.remoteAddress();
         int factor = server == null ? 1 : factors.getOrDefault(server, 1);
         long usual = channel.config().getConnectTimeoutMillis();
-        long began = System.nanoTime();
         if (server != null && factor > 1) {
+            AtomicBoolean slow = new AtomicBoolean();
+            Patience.expect(
+                    handshake,
+                    TimeUnit.MILLISECONDS.toNanos(usual),
+                    Patience.on(channel.eventLoop()),
+                    () -> slow.set(true));
             CompletableFuture<Void> unused = handshake.thenRun(() -> {
-                if (System.nanoTime() - began < TimeUnit.MILLISECONDS.toNanos(usual)) {
+                if (!slow.get()) {
                     factors.remove(server);
                 }
             });
