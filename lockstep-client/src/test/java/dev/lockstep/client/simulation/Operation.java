@@ -46,7 +46,7 @@ final class Operation {
     /** Whether a cluster that was down has refused it, or a proxy that had no primary for it. */
     boolean metOutage;
 
-    /** A bit for each server that has answered it with MOVED. */
+    /** A bit for each server that has answered it with MOVED or ASK. */
     int movedBy;
 
     boolean hit;

@@ -95,6 +95,12 @@ class SimulationTest {
         keepsEveryPromise(9941, Draw.of(16, "no-cluster,endpoint"));
     }
 
+    /** The later call is on the wire before the client can have read the ASK. */
+    @Test
+    void aCallMayOvertakeOneThatGotAskIfTheSlotReturnsMeanwhile() {
+        keepsEveryPromise(26907, Draw.of(16, ""));
+    }
+
     @Test
     void aSeedRepeatsExactly() {
         for (long seed = 1; seed <= 50; seed++) {

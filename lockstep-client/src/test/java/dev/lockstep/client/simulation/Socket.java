@@ -283,7 +283,7 @@ final class Socket implements Connection {
             }
             if (request.operation != null && request.reply instanceof Commands.Error error) {
                 request.operation.metOutage |= server.clusterDown || proxy != null;
-                request.operation.movedBy |= error.text().startsWith("MOVED") ? 1 << server.number : 0;
+                request.operation.movedBy |= error.text().matches("(MOVED|ASK) .*") ? 1 << server.number : 0;
             }
             request.ranOn = server;
             request.runId = server.runId;
