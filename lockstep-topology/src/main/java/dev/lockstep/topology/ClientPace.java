@@ -19,7 +19,7 @@ final class ClientPace implements Pace {
     /** A sentinel's events bring the news, and a replica's map has only its own role first. Its INFO shows that too. */
     private static final long SELDOM = Duration.ofSeconds(5).toNanos();
 
-    /** A lost connection shows at once all the same, and a call finds a silent server by itself. */
+    /** For a client that nobody uses. It still notices a lost connection at once, and its next call notices a silent server. */
     private static final long UNUSED = Duration.ofSeconds(10).toNanos();
 
     /** A turn looks at every node, so one turn takes all answers that come this soon after the polls. */
@@ -106,8 +106,8 @@ final class ClientPace implements Pace {
     @Override
     public void wantMaps(Collection<NodeProbe> probes, boolean changed, long now) {
         for (NodeProbe probe : probes) {
-            if (now - nextPoll(probe.mapAskedAt(), whileInUse(probe.state().answersAsReplica() ? SELDOM : AT_REST))
-                    >= 0) {
+            long interval = whileInUse(probe.state().answersAsReplica() ? SELDOM : AT_REST);
+            if (now - nextPoll(probe.mapAskedAt(), interval) >= 0) {
                 probe.wantMap();
             }
         }

@@ -25,7 +25,7 @@ import java.util.concurrent.atomic.AtomicBoolean;
  */
 final class HandshakeLimit implements NettyCustomizer {
 
-    /** After so many times the timeout, the limit begins anew: the server may be frozen, and its address about to move. */
+    /** If even this limit is too short, the client returns to the usual one. The server may be frozen, and its address may move soon. */
     private static final int LARGEST_FACTOR = 4;
 
     private final NettyCustomizer next;
@@ -39,7 +39,7 @@ final class HandshakeLimit implements NettyCustomizer {
         this.next = next;
     }
 
-    /** Gives the handshake after one that has timed out twice the time. An overloaded endpoint would otherwise never let one end. */
+    /** From now on, each timeout doubles the limit of the next handshake. An overloaded endpoint would otherwise finish none. */
     void grow() {
         grows = true;
     }

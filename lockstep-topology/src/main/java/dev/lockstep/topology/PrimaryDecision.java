@@ -197,8 +197,8 @@ record PrimaryDecision(PrimaryBelief belief, @Nullable String why) {
         }
         return evidence.all().stream()
                 .filter(node -> node.answersAsPrimary() && historyOf(node).equals(before.history()))
-                .filter(node ->
-                        node.askedAt() - before.verifiedAt() > 0) // or it may be a second name of the dead primary
+                // An older answer may have come from the dead primary, under a second name.
+                .filter(node -> node.askedAt() - before.verifiedAt() > 0)
                 .map(NodeState::address)
                 .min(Comparator.naturalOrder())
                 .map(address -> accept(
