@@ -116,7 +116,7 @@ final class OneShard implements Shards {
     }
 
     private boolean isSeed(NodeProbe probe) {
-        return sentinels == null && context.deployment().seeds().contains(probe.address());
+        return context.isSeed(probe.address());
     }
 
     /** Whether a seed answers, but not as the primary that is missing. A new connection may find that primary. */

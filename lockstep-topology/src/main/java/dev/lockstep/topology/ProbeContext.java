@@ -2,6 +2,7 @@ package dev.lockstep.topology;
 
 import java.util.concurrent.Executor;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What the probes and shards of one watcher share: its clients, its thread, its clock, and what it has learnt.
@@ -62,5 +63,12 @@ record ProbeContext(
     /** The nanoseconds between two polls of a healthy data node. */
     long atRest() {
         return pace.atRest(deployment);
+    }
+
+    /** Whether the user has named this address in a single server's URI. */
+    boolean isSeed(@Nullable NodeAddress address) {
+        return deployment.mode() == Deployment.Mode.STANDALONE
+                && address != null
+                && deployment.seeds().contains(address);
     }
 }

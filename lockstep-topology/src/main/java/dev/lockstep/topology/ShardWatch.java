@@ -152,7 +152,7 @@ final class ShardWatch {
                 strangers,
                 settled,
                 context.histories(),
-                isAtSeed(),
+                context.isSeed(belief.primary()),
                 isOtherProcess(),
                 mayLeadElsewhere());
         PrimaryDecision decision = PrimaryDecision.of(before, evidence, now);
@@ -190,15 +190,9 @@ final class ShardWatch {
 
     private boolean isOtherProcess() {
         NodeProbe probe = members.get(belief.primary());
-        return probe != null && isAtSeed() && (seeking || process == null || !process.equals(probe.runId()));
-    }
-
-    private boolean isAtSeed() {
-        Deployment deployment = context.deployment();
-        NodeAddress primary = belief.primary();
-        return deployment.mode() == Deployment.Mode.STANDALONE
-                && primary != null
-                && deployment.seeds().contains(primary);
+        return probe != null
+                && context.isSeed(probe.address())
+                && (seeking || process == null || !process.equals(probe.runId()));
     }
 
     private static boolean hasReplicas(NodeProbe primary) {
