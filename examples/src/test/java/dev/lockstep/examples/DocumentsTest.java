@@ -146,7 +146,7 @@ class DocumentsTest {
         List<String> shown = JAVA.matcher(Repository.read(document))
                 .results()
                 .map(block -> block.group(1).strip())
-                // Two sketches of annotations, whose use the Spring modules test.
+                // .ci/spring runs the first of these. The other is a sketch of an annotation.
                 .filter(block -> !block.contains("@Cacheable") && !block.contains("@WithLocalRedis"))
                 .toList();
 
@@ -200,6 +200,9 @@ class DocumentsTest {
             for (MatchResult found :
                     DEPENDENCY.matcher(Repository.read(page)).results().toList()) {
                 String artifact = xml(found.group(), "/dependency/artifactId");
+                if (!artifact.startsWith("lockstep") && Repository.read(page).contains("<parent>")) {
+                    continue; // Spring Boot's parent has its version
+                }
                 assertThat(xml(found.group(), "concat(/dependency/groupId, ':', /dependency/version)"))
                         .as("%s in %s", artifact, Repository.name(page))
                         .isEqualTo("dev.lockstep:" + version);

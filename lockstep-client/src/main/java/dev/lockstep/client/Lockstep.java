@@ -33,6 +33,7 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.locks.LockSupport;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -55,6 +56,9 @@ public final class Lockstep implements AutoCloseable {
     private static final Logger log = LoggerFactory.getLogger(Lockstep.class);
 
     private static final long IDLE_AFTER = TimeUnit.SECONDS.toNanos(30);
+
+    /** A replica reports its offset at least once a second. */
+    private static final long LAST_WAIT = TimeUnit.SECONDS.toNanos(2);
 
     private final @Nullable NetworkThreads ownThreads;
     private final TopologyWatcher watcher;
@@ -382,12 +386,16 @@ public final class Lockstep implements AutoCloseable {
         });
     }
 
-    /** Ends all calls that are still open, then closes every connection. */
+    /**
+     * Ends all calls that are still open, then closes every connection. Before that, it waits up to two seconds until the replicas have
+     * the writes of views with {@link RepairPolicy#INVALIDATE}, since nobody would repair their loss afterwards.
+     */
     @Override
     public void close() {
         if (core.routes.isClosed()) {
             return;
         }
+        awaitReplicas();
         watcher.close();
         core.routes.close();
         pubSubs.close();
@@ -396,6 +404,19 @@ public final class Lockstep implements AutoCloseable {
         core.deadlines.endAll("before Lockstep was closed");
         if (ownThreads != null) {
             ownThreads.close();
+        }
+    }
+
+    private void awaitReplicas() {
+        long began = scheduler.now();
+        while (core.routes.all().stream().anyMatch(shard -> shard.losses.mayNeedRepair())) {
+            if (scheduler.now() - began > LAST_WAIT || Thread.currentThread().isInterrupted()) {
+                log.warn(
+                        "Lockstep closes although a replica lacks some of its writes. If a failover loses them, nobody deletes"
+                                + " their keys, and old values stay until they expire");
+                return;
+            }
+            LockSupport.parkNanos(LAST_WAIT / 200);
         }
     }
 

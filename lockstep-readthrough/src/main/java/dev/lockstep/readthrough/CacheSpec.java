@@ -29,13 +29,21 @@ public final class CacheSpec<V> {
     private final Times times;
     private final @Nullable NearSpec near;
     private final boolean bypass;
+    private final @Nullable Boolean replicas;
 
-    private CacheSpec(ValueCodec<V> codec, Agreement agreement, Times times, @Nullable NearSpec near, boolean bypass) {
+    private CacheSpec(
+            ValueCodec<V> codec,
+            Agreement agreement,
+            Times times,
+            @Nullable NearSpec near,
+            boolean bypass,
+            @Nullable Boolean replicas) {
         this.codec = codec;
         this.agreement = agreement;
         this.times = times;
         this.near = near;
         this.bypass = bypass;
+        this.replicas = replicas;
     }
 
     /** Values that are written by this codec. */
@@ -46,7 +54,7 @@ public final class CacheSpec<V> {
                 Duration.ofMinutes(1),
                 Duration.ofSeconds(2),
                 Duration.ZERO);
-        return new CacheSpec<>(codec, Agreement.NEVER_OLDER, times, null, true);
+        return new CacheSpec<>(codec, Agreement.NEVER_OLDER, times, null, true, null);
     }
 
     /** Values that are written as JSON. */
@@ -56,7 +64,7 @@ public final class CacheSpec<V> {
 
     /** How far the cache agrees with the database; {@link Agreement#NEVER_OLDER} if not set. */
     public CacheSpec<V> agreement(Agreement choice) {
-        return new CacheSpec<>(codec, choice, times, near, bypass);
+        return new CacheSpec<>(codec, choice, times, near, bypass, replicas);
     }
 
     /**
@@ -120,7 +128,7 @@ public final class CacheSpec<V> {
      */
     public CacheSpec<V> near(long entries, Duration lease) {
         NearCacheSpec.entries(entries).lease(lease); // refuses what no near cache can do
-        return new CacheSpec<>(codec, agreement, times, new NearSpec(entries, lease), bypass);
+        return new CacheSpec<>(codec, agreement, times, new NearSpec(entries, lease), bypass, replicas);
     }
 
     /**
@@ -128,11 +136,22 @@ public final class CacheSpec<V> {
      * longer than the {@link #longestLoad}. True if not set. Pass false if fewer queries matter more than quick reads.
      */
     public CacheSpec<V> bypass(boolean allowed) {
-        return new CacheSpec<>(codec, agreement, times, near, allowed);
+        return new CacheSpec<>(codec, agreement, times, near, allowed, replicas);
+    }
+
+    /**
+     * Whether the loader may run on a replica of the database, whose values may be old. With true, {@link Agreement#NEVER_OLDER} returns
+     * such a value without caching it, and {@link Agreement#SOON_EQUAL} caches it. With false, a load looks for a connection to the
+     * primary. If there is none, the first level throws, and the second returns the replica's value without caching it.
+     *
+     * <p>If not set: true for a soon-equal cache whose DataSource has never led to a primary, and else false.
+     */
+    public CacheSpec<V> replicas(boolean allowed) {
+        return new CacheSpec<>(codec, agreement, times, near, bypass, allowed);
     }
 
     private CacheSpec<V> with(Times other) {
-        return new CacheSpec<>(codec, agreement, other, near, bypass);
+        return new CacheSpec<>(codec, agreement, other, near, bypass, replicas);
     }
 
     private static Duration within(String what, Duration time, Duration least) {
@@ -176,6 +195,12 @@ public final class CacheSpec<V> {
         return bypass;
     }
 
+    /** Null if not set. */
+    @Nullable
+    Boolean replicas() {
+        return replicas;
+    }
+
     /** How long a claim lasts unless it is renewed. */
     long claimMillis() {
         return Math.min(longestLoadMillis(), CLAIM.toMillis());
@@ -206,6 +231,7 @@ public final class CacheSpec<V> {
                 + ", longest load " + times.load + ", waits for others " + times.patience
                 + (aheadMillis() == 0 ? "" : ", refreshes " + times.ahead + " ahead")
                 + (bypass ? "" : ", no bypass")
+                + (replicas == null ? "" : replicas ? ", replicas" : ", no replicas")
                 + (near == null ? "" : ", near " + near.entries + " entries, lease " + near.lease) + "]";
     }
 }

@@ -1,19 +1,14 @@
 package dev.lockstep.readthrough;
 
 import dev.lockstep.client.Lockstep;
-import dev.lockstep.client.RepairPolicy;
-import dev.lockstep.client.View;
 import dev.lockstep.topology.Promise;
 import java.math.BigInteger;
 import java.security.SecureRandom;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.time.Duration;
-import java.util.ArrayList;
-import java.util.List;
 import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.locks.LockSupport;
 import javax.sql.DataSource;
@@ -34,12 +29,6 @@ import org.jspecify.annotations.Nullable;
  */
 public final class CachedDatabase implements AutoCloseable {
 
-    /** How long a read waits for Redis before it asks the database. */
-    private static final Duration READ_PATIENCE = Duration.ofMillis(250);
-
-    /** How long a writer waits for Redis before it continues without it. The wait that follows doubles this. */
-    private static final Duration WRITE_PATIENCE = Duration.ofSeconds(1);
-
     /** How long the first never-older cache waits for a Redis that has not answered yet. */
     private static final Duration START_PATIENCE = Duration.ofSeconds(2);
 
@@ -49,18 +38,15 @@ public final class CachedDatabase implements AutoCloseable {
             "org.springframework.jdbc.datasource.TransactionAwareDataSourceProxy";
 
     private final Lockstep redis;
-    private final DataSource database;
     private final DataSource own;
     private final TimeAndRandom sources;
     private final ConnectionChecks checks = new ConnectionChecks(this::primary, System::nanoTime);
-    private final ThreadPoolExecutor refreshers = Refreshes.threads();
-    private final List<NearValues<?, ?>> nears = new ArrayList<>();
+    private final CacheAssembly assembly;
     private volatile @Nullable WriterTransactions transactions;
     private volatile boolean redisAccepted;
 
     private CachedDatabase(Lockstep redis, DataSource database, DataSource own) {
         this.redis = redis;
-        this.database = usable(database);
         this.own = usable(own);
         AtomicLong count = new AtomicLong();
         String process = new BigInteger(96, new SecureRandom()).setBit(96).toString(Character.MAX_RADIX);
@@ -69,6 +55,7 @@ public final class CachedDatabase implements AutoCloseable {
                 System::currentTimeMillis,
                 () -> ThreadLocalRandom.current().nextDouble(),
                 () -> process + Long.toString(count.getAndIncrement(), Character.MAX_RADIX));
+        assembly = new CacheAssembly(redis, usable(database), checks, sources);
     }
 
     /**
@@ -151,6 +138,11 @@ public final class CachedDatabase implements AutoCloseable {
      *     or a right, or if {@link #checkRedis} fails; the message says which, and what to do
      */
     public <K, V> ReadThrough<K, V> cache(String name, Loader<K, V> loader, CacheSpec<V> spec) throws SQLException {
+        return open(name, loader, spec);
+    }
+
+    private <K, V> ReadThrough<K, V> open(String name, @Nullable Loader<K, V> loader, CacheSpec<V> spec)
+            throws SQLException {
         if (name.isBlank()) {
             throw new IllegalArgumentException("A cache needs a name; got \"" + name + "\"");
         }
@@ -159,30 +151,7 @@ public final class CachedDatabase implements AutoCloseable {
         if (neverOlder) {
             checkRedis();
         }
-        WriterTransactions writers = neverOlder ? transactions() : null;
-        DatabaseGate guard = writers == null ? null : writers.gate();
-        View<String, String> view = redis.primary()
-                .codec(RedisEntries.CODEC)
-                .repairing(neverOlder ? RepairPolicy.IGNORE : RepairPolicy.INVALIDATE);
-        RedisEntries entries = new RedisEntries(name, view.within(READ_PATIENCE), !neverOlder);
-        Cells cells = new Cells(name);
-        Loads<K, V> loads = new Loads<>(database, loader, spec, checks, sources.clock());
-        Gate gate = gate(guard, cells, entries);
-        Warnings warnings = new Warnings();
-        Refreshes<K, V> refreshes = new Refreshes<>(cells, spec, gate, entries, loads, sources, refreshers);
-        NearValues<K, V> near = near(cells, spec, gate, refreshes, entries, guard);
-        Reads<K, V> reads = new Reads<>(cells, spec, gate, entries, loads, sources, warnings, (key, payload) -> {
-            refreshes.shown(key, Payload.dueAt(payload));
-            if (near != null) {
-                near.keep(key);
-            }
-        });
-        Writer writer = null;
-        if (writers != null) {
-            RedisEntries patient = new RedisEntries(name, view.within(WRITE_PATIENCE), false);
-            writer = new Writer(writers, cells, gate, patient, sources.clock(), warnings, WRITE_PATIENCE.toNanos());
-        }
-        return new ReadThrough<>(cells, reads, loads, refreshes, near, writer, view, sources.clock(), warnings);
+        return assembly.cache(name, loader, spec, neverOlder ? transactions() : null);
     }
 
     /**
@@ -197,13 +166,7 @@ public final class CachedDatabase implements AutoCloseable {
             throw new IllegalArgumentException(
                     "The cache " + name + " has refreshAhead, but no loader. Give it one, or do without refreshAhead");
         }
-        return cache(
-                name,
-                (connection, key) -> {
-                    throw new IllegalStateException("The cache " + name + " has no loader. Use lookUp(key), load by"
-                            + " yourself what is missing, and fill it");
-                },
-                spec);
+        return open(name, null, spec);
     }
 
     /**
@@ -213,7 +176,21 @@ public final class CachedDatabase implements AutoCloseable {
      * @param older whether its transaction began before the lookup
      */
     public boolean mayKeepWhatWasReadBy(Connection connection, boolean older) {
-        return older ? checks.isPublicDespiteItsAge(connection) : checks.isPublic(connection);
+        return checkConnections().mayKeep(connection, older);
+    }
+
+    /** Begins a check that looks only for former primaries: for a load that may use a replica, or for other work. */
+    public PrimaryCheck checkConnections() {
+        return new PrimaryCheck(checks, PrimarySearch.Goal.NO_FORMER_PRIMARY);
+    }
+
+    /**
+     * Begins the check of a load that needs the primary. If this process has just lost its own connection to the database, this waits up
+     * to a second for a new one.
+     */
+    public PrimaryCheck checkLoad() {
+        checks.awaitPrimary();
+        return new PrimaryCheck(checks, PrimarySearch.Goal.NO_UNWANTED_REPLICA);
     }
 
     /**
@@ -223,42 +200,6 @@ public final class CachedDatabase implements AutoCloseable {
      */
     public boolean mayKeepWhatWasReadByAnyConnection() {
         return checks.areAllPublic();
-    }
-
-    private synchronized <K, V> @Nullable NearValues<K, V> near(
-            Cells cells,
-            CacheSpec<V> spec,
-            Gate gate,
-            Refreshes<K, V> refreshes,
-            RedisEntries entries,
-            @Nullable DatabaseGate guard)
-            throws SQLException {
-        CacheSpec.NearSpec wanted = spec.near();
-        if (guard != null) {
-            // Rounded up, since writers wait for whole milliseconds.
-            guard.near(
-                    cells.lock(),
-                    wanted == null ? 0 : (int) wanted.lease().plusNanos(999_999).toMillis());
-        }
-        if (wanted == null) {
-            return null;
-        }
-        NearValues<K, V> near = new NearValues<>(
-                cells,
-                spec,
-                gate,
-                refreshes,
-                new Tripwires(cells, spec, entries),
-                redis.primary().within(READ_PATIENCE));
-        nears.add(near);
-        return near;
-    }
-
-    private Gate gate(@Nullable DatabaseGate guard, Cells cells, RedisEntries entries) {
-        if (guard == null) {
-            return OpenGate.INSTANCE;
-        }
-        return guard.database().isMysql() ? new SchemaGate(guard, cells, entries, sources) : guard;
     }
 
     private @Nullable DatabasePrimary primary() {
@@ -279,9 +220,7 @@ public final class CachedDatabase implements AutoCloseable {
     /** Returns its connection to the pool. From then on its caches bypass Redis, and their writers fail. */
     @Override
     public synchronized void close() {
-        refreshers.getQueue().clear();
-        refreshers.shutdown(); // running loads finish
-        nears.forEach(NearValues::close);
+        assembly.close();
         WriterTransactions known = transactions;
         if (known != null) {
             known.gate().close();

@@ -13,13 +13,33 @@ import org.jspecify.annotations.Nullable;
  */
 final class ConnectionChecks {
 
+    /**
+     * What a connection said when it was last asked.
+     *
+     * @param changes those of the primary until then
+     */
+    record Asked(DatabasePrimary by, long changes, boolean wasPrimary) {
+
+        boolean holds(DatabasePrimary primary) {
+            return primary == by && primary.known.isCurrent() && primary.known.changes() == changes;
+        }
+
+        Asked outdated() {
+            return new Asked(by, -1, wasPrimary);
+        }
+    }
+
     private final Supplier<@Nullable DatabasePrimary> ofGate;
     private final LongSupplier clock;
     private volatile @Nullable DatabasePrimary withoutGate;
     private volatile @Nullable Database database;
     private volatile boolean unknown;
+
     /** Physical connections whose isolation was checked. */
     private final Map<Connection, Boolean> checked = Sql.byConnection();
+
+    /** By physical connections. */
+    final Map<Connection, Asked> asked = Sql.byConnection();
 
     /** @param ofGate gives null while no cache of this database is never older */
     ConnectionChecks(Supplier<@Nullable DatabasePrimary> ofGate, LongSupplier clock) {
@@ -27,19 +47,26 @@ final class ConnectionChecks {
         this.clock = clock;
     }
 
-    /** Prepares a connection that a cache has taken for its loader; see {@link DatabasePrimary#lead}. */
-    DatabasePrimary.Route lead(Connection load, Agreement agreement, boolean hurried) throws SQLException {
+    /** Waits a moment if this process has to find out again which server is the primary. Call it before taking a connection. */
+    void awaitPrimary() {
+        DatabasePrimary gated = ofGate.get();
+        if (gated != null) {
+            gated.known.await();
+        }
+    }
+
+    /** What checks a connection that a cache has taken for its loader; null if the database cannot be asked. */
+    @Nullable
+    DatabasePrimary ofLoads(Connection load, Agreement agreement) throws SQLException {
         if (agreement == Agreement.NEVER_OLDER) {
-            if (!hurried) {
-                checkIsolationOnce(load);
-            }
-            return primary(load).lead(load, hurried);
+            checkIsolationOnce(load);
+            return primary(load);
         }
         try {
-            return unknown ? DatabasePrimary.Route.PRIMARY : withoutGate(load).lead(load, hurried);
+            return unknown ? null : withoutGate(load);
         } catch (DatabaseException e) {
             unknown = true; // a cache that is soon equal works beside any database, also one that cannot be asked
-            return DatabasePrimary.Route.PRIMARY;
+            return null;
         }
     }
 
@@ -51,37 +78,36 @@ final class ConnectionChecks {
         }
     }
 
+    /** Grows whenever this process learns of another primary. A load during which it grows may have been answered by a replica. */
+    long changesOfPrimary() {
+        DatabasePrimary known = known();
+        return known == null ? 0 : known.known.changes();
+    }
+
     /** Whether there is no sign that any connection reads from a replica. */
     boolean areAllPublic() {
-        DatabasePrimary gated = ofGate.get();
-        DatabasePrimary known = gated == null ? withoutGate : gated;
+        DatabasePrimary known = known();
         return known == null || known.answersAll();
     }
 
-    /** For a transaction, or a connection in autocommit, that began to read after the check of the locks. */
-    boolean isPublic(Connection connection) {
-        try {
-            return connection.getTransactionIsolation() != Connection.TRANSACTION_READ_UNCOMMITTED
-                    && primary(connection).hasAnswered(connection);
-        } catch (SQLException e) {
-            return false;
-        }
+    /** Null if no connection has been asked yet. */
+    @Nullable
+    DatabasePrimary known() {
+        DatabasePrimary gated = ofGate.get();
+        return gated == null ? withoutGate : gated;
     }
 
     /**
-     * For a connection that was in use before the check of the locks. Its transaction may write at any time, and no other may see
-     * that. So callers ask this after the load.
+     * Whether this connection has read only what others would read, too. Ask after the load, since a transaction may write at any time.
+     *
+     * @param older whether it was in use before the check of the locks
      */
-    boolean isPublicDespiteItsAge(Connection connection) {
-        try {
-            if (connection.getAutoCommit()) {
-                return isPublic(connection);
-            }
-            String question = database(connection).showsOthersTheSame(connection.getMetaData());
-            return question != null && primary(connection).hasAnswered(connection) && Sql.is(connection, question);
-        } catch (SQLException e) {
-            return false;
+    boolean showsCommitted(Connection connection, boolean older) throws SQLException {
+        if (!older || connection.getAutoCommit()) {
+            return connection.getTransactionIsolation() != Connection.TRANSACTION_READ_UNCOMMITTED;
         }
+        String question = database(connection).showsOthersTheSame(connection.getMetaData());
+        return question != null && Sql.is(connection, question);
     }
 
     private Database database(Connection connection) throws SQLException {
@@ -93,7 +119,7 @@ final class ConnectionChecks {
         return known;
     }
 
-    private DatabasePrimary primary(Connection connection) throws SQLException {
+    DatabasePrimary primary(Connection connection) throws SQLException {
         DatabasePrimary gated = ofGate.get();
         return gated == null ? withoutGate(connection) : gated;
     }
@@ -103,7 +129,7 @@ final class ConnectionChecks {
         synchronized (this) {
             DatabasePrimary known = withoutGate;
             if (known == null) {
-                known = new DatabasePrimary(kind, clock, false);
+                known = new DatabasePrimary(new WritablePrimary(kind, clock));
                 withoutGate = known;
             }
             return known;

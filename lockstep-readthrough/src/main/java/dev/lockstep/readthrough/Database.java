@@ -131,11 +131,25 @@ enum Database {
     @Nullable
     String start() {
         // Both times are those of the statement's beginning, so that their difference never changes.
-        return isMysql()
-                ? "select cast(unix_timestamp() - variable_value as signed) from "
-                        + (this == MYSQL ? "performance_schema" : "information_schema")
-                        + ".global_status where variable_name = 'Uptime'"
-                : null;
+        return isMysql() ? "select cast(unix_timestamp() - variable_value as signed) from " + status("Uptime") : null;
+    }
+
+    /** A query for two numbers that grow with each new session: that of this one, and that of the newest so far. */
+    String sessionAndNewest() {
+        return switch (this) {
+            case POSTGRESQL ->
+                "select cast(date_part('epoch', backend_start) * 1000000 as bigint),"
+                        + " cast(date_part('epoch', clock_timestamp()) * 1000000 as bigint)"
+                        + " from pg_stat_activity where pid = pg_backend_pid()";
+            case MYSQL, MARIADB ->
+                "select connection_id(), cast(variable_value as signed) from " + status("Connections");
+            case H2 -> "select 1, 0";
+        };
+    }
+
+    private String status(String variable) {
+        return (this == MYSQL ? "performance_schema" : "information_schema") + ".global_status where variable_name = '"
+                + variable + "'";
     }
 
     /** The schema in which this connection finds the tables of Lockstep; empty if there is none. */

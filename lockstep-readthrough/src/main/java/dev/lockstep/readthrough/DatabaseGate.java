@@ -42,7 +42,8 @@ final class DatabaseGate implements Gate, AutoCloseable {
     private final Supplier<String> numbers;
     private final Database database;
     private final String schema;
-    private final DatabasePrimary primary;
+    private final GatedPrimary primary;
+    private final DatabasePrimary routes;
     private final Locks locks;
     private final GateTable table;
     private final Leases leases;
@@ -89,15 +90,16 @@ final class DatabaseGate implements Gate, AutoCloseable {
             connection.open();
             database = connection.use(Database::of);
             schema = connection.use(database::schema);
-            primary = new DatabasePrimary(database, clock, true);
             locks = new Locks(database, schema);
             table = new GateTable(database);
+            primary = new GatedPrimary(database, table, schema, this::canRead, clock);
+            routes = new DatabasePrimary(primary);
             connection.use(one -> {
                 locks.mustBeThere(one);
                 return true;
             });
             update(this::decision);
-            connection.use(primary::probe);
+            connection.use(routes::probe);
         } catch (SQLException | RuntimeException e) {
             close();
             throw e;
@@ -116,7 +118,7 @@ final class DatabaseGate implements Gate, AutoCloseable {
     }
 
     DatabasePrimary primary() {
-        return primary;
+        return routes;
     }
 
     Locks locks() {
@@ -181,6 +183,15 @@ final class DatabaseGate implements Gate, AutoCloseable {
             notice();
         }
         return latest();
+    }
+
+    private boolean canRead() {
+        try {
+            fresh();
+            return true;
+        } catch (SQLException e) {
+            return false;
+        }
     }
 
     /** Takes the row as a writer's connection read it. Returns that state: another read may precede the writer's locks. */
@@ -324,14 +335,37 @@ final class DatabaseGate implements Gate, AutoCloseable {
 
     private GateRow read(Connection own) throws SQLException {
         long asked = clock.getAsLong();
-        GateRow row = table.read(own);
-        primary.isAt(table.server());
+        GateRow row = readAtPrimary(own, asked);
         if (row.counts()) {
-            learn(parse(row.state()), row.version(), asked, belief == null && table.isOld(own, row));
+            learn(parse(row.state()), row.version(), asked);
         } else if (latest != null) {
             heard(row.version(), row.state(), asked);
         }
         return row;
+    }
+
+    private GateRow readAtPrimary(Connection own, long asked) throws SQLException {
+        GateRow row;
+        try {
+            row = table.read(own);
+        } catch (DatabaseException e) {
+            if (e.reason() == DatabaseException.Reason.REPLICA) {
+                primary.onlyReads(table.server());
+            }
+            throw e;
+        }
+        try {
+            primary.heard(own, row, asked);
+        } catch (DatabaseException e) {
+            distrust(); // writers on the new primary did not wait for this process
+            throw e;
+        }
+        return row;
+    }
+
+    private synchronized void distrust() {
+        KnownGate known = belief;
+        belief = known == null ? null : known.distrusted();
     }
 
     private static GateState parse(String state) throws DatabaseException {
@@ -342,13 +376,11 @@ final class DatabaseGate implements Gate, AutoCloseable {
         }
     }
 
-    /** @param old whether the row has been unchanged for longer than any process trusts a state */
-    private synchronized void learn(GateState state, long version, long asked, boolean old) {
+    private synchronized void learn(GateState state, long version, long asked) {
         KnownGate before = belief;
         long now = clock.getAsLong();
-        KnownGate after = before == null
-                ? KnownGate.first(state, version, asked, old ? asked - KnownGate.LASTS : now)
-                : before.after(state, version, asked, now);
+        KnownGate after =
+                before == null ? KnownGate.first(state, version, asked, now) : before.after(state, version, asked, now);
         belief = after;
         latest = before == null ? after : latest().after(state, version, asked, now);
     }
@@ -410,7 +442,7 @@ final class DatabaseGate implements Gate, AutoCloseable {
                 boolean opened = connection.open();
                 update(this::decision);
                 if (opened) {
-                    connection.use(primary::probe);
+                    connection.use(routes::probe);
                 }
                 answers = true;
                 failed = false;

@@ -39,6 +39,7 @@ final class GateTable {
     private final String now;
     private final Warnings warnings = new Warnings();
     private volatile @Nullable Run run;
+    private volatile boolean writtenElsewhere;
     /** Whether the gate needs a row in {@code lockstep_alive}. */
     private volatile boolean needsAlive;
     /** The session in which MySQL has refused a statement on that table. */
@@ -84,9 +85,20 @@ final class GateTable {
         return MARKED.matcher(text).replaceAll("");
     }
 
-    /** The server that answered the last read. */
+    /** The server that answered the last read; empty if none has. */
     String server() {
-        return Objects.requireNonNull(run).server;
+        Run last = run;
+        return last == null ? "" : last.server;
+    }
+
+    /** The mark of that server, which changes when it restarts. */
+    String mark() {
+        return Objects.requireNonNull(run).mark;
+    }
+
+    /** Whether the row of the last read had another mark. */
+    boolean wasWrittenElsewhere() {
+        return writtenElsewhere;
     }
 
     /** @param own a connection in autocommit, apart from the application's transactions */
@@ -112,17 +124,18 @@ final class GateTable {
                         database,
                         "Table lockstep_gate has no row with the id 1. Expected the one that the migration puts there.");
             }
+            String here = identify(own, row.getString(5), row.getString(4));
             if (row.getBoolean(3)) {
                 throw SqlErrors.replica();
             }
             long version = row.getLong(1);
             String text = row.getString(2);
             boolean alive = row.getBoolean(6) && !text.isBlank();
-            String here = identify(own, row.getString(5), row.getString(4));
             Matcher mark = MARKED.matcher(text);
-            if (mark.find()) {
-                return new GateRow(
-                        version, unmarked(text), alive && mark.group(1).equals(here));
+            boolean marked = mark.find();
+            writtenElsewhere = marked && !mark.group(1).equals(here);
+            if (marked) {
+                return new GateRow(version, unmarked(text), alive && !writtenElsewhere);
             }
             if (alive && (!database.isMysql() || isAliveInMemory(own, version))) {
                 write(own, version, text, "changed"); // the first release wrote it, and its values still count
@@ -138,17 +151,20 @@ final class GateTable {
     private String identify(Connection own, String session, String server) throws SQLException {
         Run known = run;
         if (known == null || !known.equals(new Run(own, session, server, known.mark))) {
-            String query = database.start();
-            String start = query == null ? "" : Sql.text(own, query);
-            if (query != null && start.isEmpty()) {
-                throw new DatabaseException(
-                        "This server does not say when it started, so that a crash would go unnoticed."
-                                + " Expected an answer to: " + query + ". Use a cache that is soon-equal beside it.");
-            }
-            known = new Run(own, session, server, Digest.of(server + " " + start));
+            known = new Run(own, session, server, markOf(own, server));
             run = known;
         }
         return known.mark;
+    }
+
+    private String markOf(Connection connection, String server) throws SQLException {
+        String query = database.start();
+        String start = query == null ? "" : Sql.text(connection, query);
+        if (query != null && start.isEmpty()) {
+            throw new DatabaseException("This server does not say when it started, so that a crash would go unnoticed."
+                    + " Expected an answer to: " + query + ". Use a cache that is soon-equal beside it.");
+        }
+        return Digest.of(server + " " + start);
     }
 
     /** Whether the first release could go on with a new gate and not renew it, which would hide that it is there. */
@@ -183,22 +199,15 @@ final class GateTable {
                                 + ")");
     }
 
-    /**
-     * Whether the row has been unchanged for so long that no process trusts an older state. This uses the database's clock,
-     * which may be adjusted meanwhile, but not by that much.
-     */
-    boolean isOld(Connection own, GateRow seen) throws SQLException {
-        String second = database.isMysql() ? "10 second" : "'10' second";
-        try (PreparedStatement statement = own.prepareStatement("select count(*) from lockstep_gate where id = 1"
-                + " and version = ? and changed < " + now + " - interval " + second)) {
-            statement.setLong(1, seen.version());
-            try (ResultSet row = statement.executeQuery()) {
-                row.next();
-                return row.getInt(1) == 1;
-            }
-        } catch (SQLException e) {
-            throw SqlErrors.explained(database, e);
-        }
+    /** The version of the row on another server, if that server has written it itself; else -1. */
+    long ownVersion(Connection other, String schema, String server) throws SQLException {
+        String row = Sql.text(
+                other,
+                "select concat(version, ' ', state) from " + database.table(schema, "lockstep_gate") + " where id = 1");
+        Matcher mark = MARKED.matcher(row);
+        return mark.find() && mark.group(1).equals(markOf(other, server))
+                ? Long.parseLong(row.substring(0, row.indexOf(' ')))
+                : -1;
     }
 
     /**
@@ -228,7 +237,7 @@ final class GateTable {
         try (PreparedStatement change =
                 own.prepareStatement("update lockstep_gate set version = version + 1, state = ?, changed = " + time
                         + " where id = 1 and version = ?")) {
-            change.setString(1, state + MARK + Objects.requireNonNull(run).mark + ":0");
+            change.setString(1, state + MARK + mark() + ":0");
             change.setLong(2, version);
             return change.executeUpdate() > 0;
         }

@@ -29,7 +29,7 @@ record KnownGate(GateState gate, long version, long askedAt, Map<String, Long> s
     /**
      * The first state that this process has read.
      *
-     * @param since when the reply came, or earlier if the gate is known to have been the same then
+     * @param since when the reply came
      */
     static KnownGate first(GateState gate, long version, long askedAt, long since) {
         Map<String, Long> known = new HashMap<>();
@@ -75,6 +75,11 @@ record KnownGate(GateState gate, long version, long askedAt, Map<String, Long> s
             latest = latest == null || time - latest > 0 ? (Long) time : latest;
         }
         return latest == null ? otherwise : latest;
+    }
+
+    /** The same state, which no read may trust any more. */
+    KnownGate distrusted() {
+        return new KnownGate(gate, version, askedAt - LASTS, since);
     }
 
     /** Whether a read that begins now may trust this state. */

@@ -12,6 +12,7 @@ import java.util.concurrent.ConcurrentMap;
 import java.util.concurrent.atomic.LongAdder;
 import java.util.function.LongSupplier;
 import javax.sql.DataSource;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Loads values over connections of the application's pool. In this process one load of a key is under way at a time; a caller
@@ -19,13 +20,10 @@ import javax.sql.DataSource;
  */
 final class Loads<K, V> {
 
-    /** How many connections to a demoted primary one load ends, before it uses one anyway. */
-    private static final int MOST_TRIES = 32;
-
     /**
      * @param payload that of one key, or those of many
-     * @param mayBeKept false if another server than the primary has answered
-     * @param nanos how long the loader took
+     * @param mayBeKept false if the server that has answered is not known as the primary
+     * @param nanos how long the check of the connection and the loader took
      */
     record Loaded<T>(T payload, boolean mayBeKept, long nanos) {}
 
@@ -39,17 +37,25 @@ final class Loads<K, V> {
     private final Loader<K, V> loader;
     private final ValueCodec<V> codec;
     private final Agreement agreement;
-    private final ConnectionChecks checks;
+    final ConnectionChecks checks;
+    final ReplicaAnswers replicas;
     private final LongSupplier clock;
     private final ConcurrentMap<K, Running> running = new ConcurrentHashMap<>();
     final LongAdder count = new LongAdder();
 
-    Loads(DataSource source, Loader<K, V> loader, CacheSpec<V> spec, ConnectionChecks checks, LongSupplier clock) {
+    Loads(
+            DataSource source,
+            Loader<K, V> loader,
+            CacheSpec<V> spec,
+            ConnectionChecks checks,
+            ReplicaAnswers replicas,
+            LongSupplier clock) {
         this.source = source;
         this.loader = loader;
         codec = spec.codec();
         agreement = spec.agreement();
         this.checks = checks;
+        this.replicas = replicas;
         this.clock = clock;
     }
 
@@ -68,7 +74,7 @@ final class Loads<K, V> {
                 }
                 Loaded<String> shared = other.result.join();
                 // Not in turns: while replicas answer, each caller would wait for all before it.
-                return shared.mayBeKept() ? shared : loadNow(key, false);
+                return shared.mayBeKept() ? shared : loadDirectly(key);
             }
         }
     }
@@ -77,7 +83,7 @@ final class Loads<K, V> {
         try {
             Loaded<String> loaded;
             try {
-                loaded = loadNow(key, false);
+                loaded = loadDirectly(key);
             } finally {
                 running.remove(key);
             }
@@ -97,18 +103,14 @@ final class Loads<K, V> {
 
     /** Loads as a caller without a cache would: at once, and without sharing the result. */
     Loaded<String> loadDirectly(K key) {
-        return loadNow(key, true);
-    }
-
-    private Loaded<String> loadNow(K key, boolean hurried) {
         count.increment();
-        return with(hurried, connection -> Payload.of(loader.load(connection, key), codec));
+        return with(connection -> Payload.of(loader.load(connection, key), codec));
     }
 
     /** The payloads of many keys, loaded together. */
     Loaded<Map<K, String>> loadAll(Set<K> keys) {
         count.add(keys.size());
-        return with(false, connection -> {
+        return with(connection -> {
             Map<K, V> found = loader.loadAll(connection, new LinkedHashSet<>(keys));
             Map<K, String> payloads = new HashMap<>();
             keys.forEach(key -> payloads.put(key, Payload.of(found.get(key), codec)));
@@ -126,22 +128,48 @@ final class Loads<K, V> {
         return new LoadException("The value could not be loaded: " + e.getMessage(), e);
     }
 
-    private <T> Loaded<T> with(boolean hurried, Work<T> work) {
-        for (int tries = 1; ; tries++) {
+    /** Asks the DataSource where it leads before a switchover can change that. */
+    void meetDatabase() {
+        try (Connection connection = source.getConnection()) {
+            boolean autocommit = connection.getAutoCommit();
+            try {
+                DatabasePrimary primary = begin(connection, autocommit);
+                if (primary != null && primary.lead(connection).isNewest()) {
+                    replicas.foundPrimary();
+                }
+            } finally {
+                restore(connection, autocommit);
+            }
+        } catch (SQLException | RuntimeException e) {
+            // The first load will ask, and report what fails.
+        }
+    }
+
+    private <T> Loaded<T> with(Work<T> work) {
+        if (agreement == Agreement.NEVER_OLDER) {
+            checks.awaitPrimary();
+        }
+        PrimarySearch search = null;
+        while (true) {
             try (Connection connection = source.getConnection()) {
                 boolean autocommit = connection.getAutoCommit();
-                if (!autocommit) {
-                    connection.setAutoCommit(true);
-                }
                 try {
-                    DatabasePrimary.Route route = checks.lead(connection, agreement, hurried);
-                    if (route != DatabasePrimary.Route.DEMOTED || tries == MOST_TRIES) {
-                        long began = clock.getAsLong();
-                        T payload = work.run(connection);
-                        return new Loaded<>(
-                                payload, route == DatabasePrimary.Route.PRIMARY && !hurried, clock.getAsLong() - began);
+                    long began = clock.getAsLong();
+                    DatabasePrimary primary = begin(connection, autocommit);
+                    if (primary == null) {
+                        return run(work, connection, true, began);
                     }
-                    Sql.discard(connection);
+                    Origin origin = primary.lead(connection);
+                    if (origin.isNewest()) {
+                        replicas.foundPrimary();
+                        // The locks were checked at the gate's server.
+                        boolean isGuarded = origin.kind() == Origin.Kind.PRIMARY || agreement == Agreement.SOON_EQUAL;
+                        return run(work, connection, isGuarded, began);
+                    }
+                    search = search == null ? new PrimarySearch(primary.failedSearches, replicas.goal()) : search;
+                    if (!search.discards(connection, origin)) {
+                        return run(work, connection, replicas.mayKeep(origin, primary.known.wasEverThere()), began);
+                    }
                 } finally {
                     restore(connection, autocommit);
                 }
@@ -149,6 +177,18 @@ final class Loads<K, V> {
                 throw failure(e);
             }
         }
+    }
+
+    private @Nullable DatabasePrimary begin(Connection connection, boolean autocommit) throws SQLException {
+        if (!autocommit) {
+            connection.setAutoCommit(true);
+        }
+        return checks.ofLoads(connection, agreement);
+    }
+
+    private <T> Loaded<T> run(Work<T> work, Connection connection, boolean mayBeKept, long began) throws Exception {
+        T payload = work.run(connection);
+        return new Loaded<>(payload, mayBeKept, clock.getAsLong() - began);
     }
 
     private static void restore(Connection connection, boolean autocommit) throws SQLException {

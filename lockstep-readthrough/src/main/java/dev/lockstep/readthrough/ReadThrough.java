@@ -81,7 +81,7 @@ public final class ReadThrough<K, V> {
      *
      * <p>Do not call it in a transaction that has changed the key: the cache does not see what is not committed.
      *
-     * @throws LoadException if it has to be loaded, and the database or the loader fails
+     * @throws LoadException if it has to be loaded, and the database or the loader fails, or a never-older cache cannot reach the primary
      */
     public @Nullable V get(K key) {
         NearEntry<V> found = near == null ? null : near.find(key);
@@ -181,7 +181,15 @@ public final class ReadThrough<K, V> {
             if (near != null) {
                 near.forget(changed);
             }
-            LockSupport.parkNanos(RecentNames.remembered(changed));
+            pause(RecentNames.remembered(changed));
+        }
+    }
+
+    /** Waits for the whole time, even if the thread is interrupted or woken. */
+    private void pause(long nanos) {
+        long until = clock.getAsLong() + nanos;
+        for (long left = nanos; left > 0; left = until - clock.getAsLong()) {
+            LockSupport.parkNanos(left);
         }
     }
 
@@ -211,6 +219,16 @@ public final class ReadThrough<K, V> {
                 reads.unfilled.sum(),
                 reads.waits.sum(),
                 changes.sum());
+    }
+
+    /** How many loads a replica or a former primary has answered. Their callers may have got old values. */
+    public long replicaAnswers() {
+        return loads.replicas.count.sum();
+    }
+
+    /** For a caller that loads by itself, and has to use such an answer: counts it, and logs a warning the first time. */
+    public void answeredByReplica() {
+        loads.replicas.returned();
     }
 
     Cells cells() {

@@ -3,6 +3,7 @@ package dev.lockstep.readthrough;
 import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.binder.MeterBinder;
+import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
 
@@ -22,6 +23,7 @@ import java.util.function.ToLongFunction;
  * <tr><td>{@code lockstep.readthrough.unfilled}</td><td>reads whose value was loaded and not put into Redis</td></tr>
  * <tr><td>{@code lockstep.readthrough.waits}</td><td>reads that waited for another caller to load the same value</td></tr>
  * <tr><td>{@code lockstep.readthrough.changes}</td><td>transactions whose changes were reported</td></tr>
+ * <tr><td>{@code lockstep.readthrough.replica.answers}</td><td>loads that a replica or a former primary has answered</td></tr>
  * </table>
  *
  * <p>Needs {@code io.micrometer:micrometer-core}, which this library does not bring along. Thread-safe.
@@ -30,15 +32,17 @@ public final class ReadThroughMeters implements MeterBinder {
 
     private final String cache;
     private final Supplier<ReadThroughStats> stats;
+    private final LongSupplier replicaAnswers;
 
-    ReadThroughMeters(String cache, Supplier<ReadThroughStats> stats) {
+    ReadThroughMeters(String cache, Supplier<ReadThroughStats> stats, LongSupplier replicaAnswers) {
         this.cache = cache;
         this.stats = stats;
+        this.replicaAnswers = replicaAnswers;
     }
 
     /** The meters of this cache. */
     public static ReadThroughMeters of(ReadThrough<?, ?> cache) {
-        return new ReadThroughMeters(cache.name(), cache::stats);
+        return new ReadThroughMeters(cache.name(), cache::stats, cache::replicaAnswers);
     }
 
     @Override
@@ -50,6 +54,7 @@ public final class ReadThroughMeters implements MeterBinder {
         counter("unfilled", ReadThroughStats::unfilled).register(registry);
         counter("waits", ReadThroughStats::waits).register(registry);
         counter("changes", ReadThroughStats::changes).register(registry);
+        counter("replica.answers", any -> replicaAnswers.getAsLong()).register(registry);
     }
 
     private FunctionCounter.Builder<?> hits(String from, ToLongFunction<ReadThroughStats> value) {

@@ -78,6 +78,9 @@ final class Reads<K, V> {
         boolean missed;
 
         long loadBegan;
+
+        /** Those of the database's primary, when the load began. */
+        long changes;
         /** Whether it waits beyond its patience, for a load of this process. */
         boolean overtime;
 
@@ -177,7 +180,11 @@ final class Reads<K, V> {
                 readable = false;
                 warnings.once("The cache {} does not keep a value that its codec writes and cannot read", cells, e);
             }
-            keep(payload, readable, sources.clock().getAsLong() - loadBegan);
+            // A replica may have answered, and have been promoted before the caller asked it.
+            keep(
+                    payload,
+                    readable && changes == loads.checks.changesOfPrimary(),
+                    sources.clock().getAsLong() - loadBegan);
         }
 
         void loaded(String payload, Loads.Loaded<?> load) {
@@ -327,6 +334,7 @@ final class Reads<K, V> {
             if (read.holds() || read.reading.next() == Reading.Step.LEAVE) {
                 loads.count.increment();
                 read.loadBegan = sources.clock().getAsLong();
+                read.changes = loads.checks.changesOfPrimary();
                 return Lookup.missing(read, spec.codec());
             }
             if (read.reading.next() == Reading.Step.AWAIT) {

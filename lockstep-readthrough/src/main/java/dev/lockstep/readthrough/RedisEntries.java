@@ -58,6 +58,7 @@ final class RedisEntries {
     private final Witness<String, String> witness;
     private final boolean anyHistory;
     private volatile boolean old;
+    private volatile boolean refusesGetex;
 
     /**
      * @param cache its name, for the log
@@ -96,9 +97,35 @@ final class RedisEntries {
                 .handle(this::seen);
     }
 
+    /**
+     * Reads a key, but not from a server that has just become a replica: it may have older data long before {@link #BELIEVED} is over.
+     * A replica refuses GETEX, which without options changes nothing, and costs as little as GET.
+     */
     CompletionStage<SeenEntry> get(String key) {
-        return witness.believed(new Command<>(CommandType.GET, new ValueOutput<>(CODEC), key(key)), BELIEVED)
-                .handle(this::seen);
+        if (anyHistory) {
+            return witness.believed(read(CommandType.GET, key), BELIEVED).handle(this::seen);
+        }
+        if (refusesGetex) {
+            return provenGet(key);
+        }
+        return witness.believed(read(CommandType.GETEX, key), BELIEVED)
+                .handle((told, failure) -> {
+                    if (failure instanceof RedisCommandExecutionException refusal) {
+                        String why = String.valueOf(refusal.getMessage());
+                        refusesGetex |= why.startsWith("NOPERM") || why.contains("unknown command");
+                        return provenGet(key);
+                    }
+                    return CompletableFuture.completedFuture(seen(told, failure));
+                })
+                .thenCompose(stage -> stage);
+    }
+
+    private CompletionStage<SeenEntry> provenGet(String key) {
+        return witness.proven(read(CommandType.GET, key)).handle(this::seen);
+    }
+
+    private static Command<String, String, String> read(CommandType type, String key) {
+        return new Command<>(type, new ValueOutput<>(CODEC), key(key));
     }
 
     /** Carries out the step {@code LOOK} without setting a claim; null if there is nothing to read. */

@@ -9,6 +9,7 @@ import java.sql.SQLException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletionStage;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
@@ -65,6 +66,7 @@ final class Writer {
         Map<Integer, List<String>> keysBySlot =
                 deleted.stream().collect(groupingBy(Cell::slot, mapping(Cell::key, toList())));
         long until = clock.getAsLong() + patience;
+        long pause = RecentNames.remembered(deleted);
         Writing writing = Writing.of(keysBySlot.keySet());
         while (writing.next() != Writing.Step.COMMIT) {
             switch (writing.next()) {
@@ -75,6 +77,7 @@ final class Writer {
                 case DELETE -> {
                     Map<Integer, CompletionStage<String>> sent = delete(writing, keysBySlot);
                     KnownGate belief = transactions.read(transaction);
+                    pause = Math.max(pause, longestLease(belief, changed.keySet()));
                     writing = writing.after(histories(sent, until), belief, clock.getAsLong() - until < 0);
                     if (writing.next() == Writing.Step.DELETE) {
                         gate.notice();
@@ -87,9 +90,8 @@ final class Writer {
                 }
                 case WAIT -> {
                     Long since = writing.since();
-                    long pause = RecentNames.remembered(deleted);
                     for (int cache : changed.keySet()) {
-                        // Read now, since a process may have added a near cache meanwhile.
+                        // Read again, since a process may have added a near cache meanwhile.
                         pause = Math.max(pause, gate.nearNanos(cache));
                     }
                     long belief = since == null ? 0 : since + KnownGate.LASTS - clock.getAsLong();
@@ -99,6 +101,15 @@ final class Writer {
                 case COMMIT -> {}
             }
         }
+    }
+
+    /** A near cache may still trust a state that the writer relies on, even after a later state has dropped its lease. */
+    private long longestLease(KnownGate reliedOn, Set<Integer> caches) {
+        long longest = 0;
+        for (int cache : caches) {
+            longest = Math.max(longest, reliedOn.nearNanos(cache, clock.getAsLong()));
+        }
+        return longest;
     }
 
     private void warnOfNoWrite() {

@@ -47,6 +47,10 @@ class ForgettingIT {
         }
     }
 
+    private static PrimaryCheck check() {
+        return new PrimaryCheck(new ConnectionChecks(() -> null, System::nanoTime), PrimarySearch.Goal.NO_REPLICA);
+    }
+
     /** A replica would call every lock free, and show an older gate. */
     private static void refuses(Connection replica, Database database, GateTable gate) throws SQLException {
         Locks locks = new Locks(database, "");
@@ -58,11 +62,9 @@ class ForgettingIT {
         assertThatThrownBy(() -> locks.free(replica, some))
                 .isInstanceOf(DatabaseException.class)
                 .hasMessageContaining("only reads");
-        assertThat(new ConnectionChecks(() -> null, System::nanoTime).isPublic(replica))
-                .isFalse();
+        assertThat(check().mayKeep(replica, false)).isFalse();
         replica.setAutoCommit(false);
-        assertThat(new ConnectionChecks(() -> null, System::nanoTime).isPublicDespiteItsAge(replica))
-                .isFalse();
+        assertThat(check().mayKeep(replica, true)).isFalse();
         assertThatThrownBy(() -> locks.hold(replica, some))
                 .isInstanceOf(DatabaseException.class)
                 .hasMessageContaining("only reads");

@@ -59,19 +59,6 @@ class GateTableIT {
     }
 
     @Test
-    void itIsOldOnceItHasSaidTheSameForAWhile() throws SQLException {
-        gate.change(own, gate.read(own), "open 17");
-        GateRow seen = gate.read(own);
-        assertThat(gate.isOld(own, seen)).isFalse();
-        database.run("update lockstep_gate set changed = changed - interval "
-                + (database.kind == Database.MYSQL || database.kind == Database.MARIADB ? "11" : "'11'") + " second");
-        assertThat(gate.isOld(own, seen)).isTrue();
-        assertThat(gate.isOld(own, new GateRow(seen.version() - 1, "", true))).isFalse();
-        gate.change(own, seen, "open 18");
-        assertThat(gate.isOld(own, gate.read(own))).isFalse();
-    }
-
-    @Test
     void whoSawAnOlderVersionChangesNothing() throws SQLException {
         GateRow first = gate.read(own);
         gate.change(own, first, "open 17");

@@ -14,6 +14,8 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.LongSupplier;
+import javax.sql.DataSource;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
@@ -30,12 +32,13 @@ class LoadsIT {
     }
 
     private Loads<Integer, String> loads(Loader<Integer, String> loader) {
-        return new Loads<>(
-                pool,
-                loader,
-                CacheSpec.of(ValueCodec.text()),
-                new ConnectionChecks(() -> null, System::nanoTime),
-                System::nanoTime);
+        return loads(pool, loader, new ConnectionChecks(() -> null, System::nanoTime), System::nanoTime);
+    }
+
+    private static Loads<Integer, String> loads(
+            DataSource source, Loader<Integer, String> loader, ConnectionChecks checks, LongSupplier clock) {
+        CacheSpec<String> spec = CacheSpec.of(ValueCodec.text()).replicas(true);
+        return new Loads<>(source, loader, spec, checks, new ReplicaAnswers("loads", spec, () -> {}, clock), clock);
     }
 
     @Test
@@ -44,10 +47,9 @@ class LoadsIT {
         transactions.setJdbcUrl(pool.getJdbcUrl());
         transactions.setAutoCommit(false);
         try (HikariDataSource other = new HikariDataSource(transactions)) {
-            Loads<Integer, String> loads = new Loads<>(
+            Loads<Integer, String> loads = loads(
                     other,
                     (connection, key) -> key + " " + connection.getAutoCommit(),
-                    CacheSpec.of(ValueCodec.text()),
                     new ConnectionChecks(() -> null, System::nanoTime),
                     System::nanoTime);
             assertThat(loads.load(1, 0).payload()).isEqualTo("=1 true");
@@ -60,18 +62,15 @@ class LoadsIT {
     @ParameterizedTest
     @CsvSource({"true, =first", "false, =second"})
     void aCallerGetsTheLoadOfAnotherOnlyIfThePrimaryAnsweredIt(boolean byPrimary, String expected) throws Exception {
-        DatabasePrimary primary = new DatabasePrimary(Database.H2, System::nanoTime, true);
-        String server;
-        try (Connection connection = pool.getConnection()) {
-            server = Sql.text(connection, "select " + Database.H2.server());
+        DatabasePrimary primary = new DatabasePrimary(new WritablePrimary(Database.H2, System::nanoTime));
+        if (!byPrimary) {
+            primary.known.judge("another server", false); // so that the first load finds a server that is new
         }
-        primary.isAt(byPrimary ? server : "another server");
         CompletableFuture<String> first = new CompletableFuture<>();
         AtomicInteger begun = new AtomicInteger();
-        Loads<Integer, String> loads = new Loads<>(
+        Loads<Integer, String> loads = loads(
                 pool,
                 (connection, key) -> begun.incrementAndGet() == 1 ? first.get(1, TimeUnit.MINUTES) : "second",
-                CacheSpec.of(ValueCodec.text()),
                 new ConnectionChecks(() -> primary, System::nanoTime),
                 () -> 1);
         FutureTask<String> loading = new FutureTask<>(() -> loads.load(1, 0).payload());
@@ -82,7 +81,6 @@ class LoadsIT {
         await().atMost(Duration.ofSeconds(30)).until(() -> begun.get() == 1);
         waiter.start();
         await().atMost(Duration.ofSeconds(30)).until(() -> waiter.getState() == Thread.State.WAITING);
-        primary.isAt(server);
         first.complete("first");
 
         assertThat(loading.get(1, TimeUnit.MINUTES)).isEqualTo("=first");

@@ -21,7 +21,7 @@ class ReadThroughMetersTest {
     @Test
     void theyTellWhatTheCacheTells() {
         AtomicReference<ReadThroughStats> now = new AtomicReference<>(new ReadThroughStats(0, 0, 0, 0, 0, 0, 0));
-        new ReadThroughMeters("prices", now::get).bindTo(registry);
+        new ReadThroughMeters("prices", now::get, () -> 8).bindTo(registry);
         System.gc(); // a registry forgets what nobody else remembers
         assertThat(value("hits", "from", "redis")).isZero();
         now.set(new ReadThroughStats(10, 3, 4, 1, 2, 5, 6));
@@ -32,5 +32,6 @@ class ReadThroughMetersTest {
         assertThat(value("unfilled")).isEqualTo(2);
         assertThat(value("waits")).isEqualTo(5);
         assertThat(value("changes")).isEqualTo(6);
+        assertThat(value("replica.answers")).isEqualTo(8);
     }
 }

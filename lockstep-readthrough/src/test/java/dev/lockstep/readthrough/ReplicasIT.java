@@ -51,14 +51,17 @@ class ReplicasIT {
                 getClass().getClassLoader(),
                 new Class<?>[] {Connection.class},
                 (proxy, method, arguments) -> switch (method.getName()) {
-                    case "close" -> null;
+                    case "close", "abort" -> null;
                     case "unwrap" -> proxy;
                     case "hashCode" -> 1;
                     default -> method.invoke(behind.get(), arguments);
                 });
         CachedDatabase shop =
                 pod.add(CachedDatabase.of(pod.redis, Pod.source(() -> proxied), Pod.source(database::open)));
-        var prices = shop.cache("prices", ReadThroughIT::price, Pod.NUMBERS.agreement(agreement));
+        var prices = shop.cache(
+                "prices",
+                ReadThroughIT::price,
+                Pod.NUMBERS.agreement(agreement).replicas(agreement == Agreement.NEVER_OLDER));
         Pod.awaitHit(prices, 1, 10);
         assertThat(shop.mayKeepWhatWasReadBy(proxied, false)).isTrue();
 

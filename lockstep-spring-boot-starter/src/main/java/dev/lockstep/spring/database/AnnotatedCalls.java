@@ -12,6 +12,7 @@ import org.aopalliance.intercept.MethodInvocation;
 import org.jspecify.annotations.Nullable;
 import org.springframework.aop.Advisor;
 import org.springframework.aop.Pointcut;
+import org.springframework.aop.ProxyMethodInvocation;
 import org.springframework.aop.framework.Advised;
 import org.springframework.aop.support.ComposablePointcut;
 import org.springframework.aop.support.DefaultPointcutAdvisor;
@@ -187,14 +188,9 @@ final class AnnotatedCalls implements SmartInstantiationAwareBeanPostProcessor {
 
     /** Runs inside Spring's cache interceptor, around the method itself. */
     private @Nullable Object run(MethodInvocation method) throws Throwable {
-        CachedCall.running(true);
-        Object result;
-        try {
-            result = method.proceed();
-        } finally {
-            CachedCall.running(false);
-        }
-        return CachedCall.following(result);
+        // An invocation can proceed only once.
+        return CachedCall.following(CachedCall.run(
+                () -> ((ProxyMethodInvocation) method).invocableClone().proceed()));
     }
 
     /** A repository of Spring Data begins its transactions in an inner proxy, whose advisor cannot be moved here. */

@@ -68,12 +68,50 @@ final class CachedCall {
         return call == null || call.running ? null : call;
     }
 
-    /** Records that the method's own code begins or has ended. */
-    static void running(boolean now) {
+    /** The code of the application that loads or changes a value. */
+    interface Code<T extends @Nullable Object, E extends Throwable> {
+        T run() throws E;
+    }
+
+    /** Runs the method's own code, and again for as long as a load of the current call needs another answer. */
+    static <T extends @Nullable Object, E extends Throwable> T run(Code<T, E> code) throws E {
         CachedCall call = CURRENT.get();
-        if (call != null) {
-            call.running = now;
+        if (call == null) {
+            return code.run();
         }
+        while (true) {
+            T result;
+            call.running = true;
+            try {
+                result = code.run();
+            } catch (Throwable e) {
+                if (call.needsAnotherRun(true)) {
+                    continue;
+                }
+                throw e;
+            } finally {
+                call.running = false;
+            }
+            if (!call.needsAnotherRun(false)) {
+                return result;
+            }
+        }
+    }
+
+    private boolean needsAnotherRun(boolean failed) {
+        List<PendingLoad> all = loads();
+        boolean again = false;
+        for (PendingLoad load : all) {
+            again |= load.needsAnotherRun(failed);
+        }
+        if (again) {
+            all.forEach(PendingLoad::restart);
+        }
+        return again;
+    }
+
+    private synchronized List<PendingLoad> loads() {
+        return List.copyOf(loads);
     }
 
     boolean onlyReads() {
@@ -94,7 +132,7 @@ final class CachedCall {
         return false;
     }
 
-    /** Whether this thread is loading any value that may be kept. */
+    /** Whether this thread is loading any value whose connections have to be seen. */
     static boolean isLoading() {
         for (CachedCall call = CURRENT.get(); call != null; call = call.outer) {
             synchronized (call) {
@@ -111,11 +149,7 @@ final class CachedCall {
         for (CachedCall call = CURRENT.get();
                 call != null && call.thread == Thread.currentThread();
                 call = call.outer) {
-            List<PendingLoad> all;
-            synchronized (call) {
-                all = List.copyOf(call.loads);
-            }
-            all.forEach(news);
+            call.loads().forEach(news);
         }
     }
 

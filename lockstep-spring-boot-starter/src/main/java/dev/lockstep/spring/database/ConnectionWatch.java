@@ -4,9 +4,11 @@ import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
 import java.sql.Connection;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.ConcurrentHashMap;
 import javax.sql.DataSource;
 import org.aopalliance.intercept.MethodInterceptor;
+import org.aopalliance.intercept.MethodInvocation;
 import org.apache.commons.logging.LogFactory;
 import org.apache.ibatis.mapping.Environment;
 import org.apache.ibatis.session.defaults.DefaultSqlSessionFactory;
@@ -138,11 +140,16 @@ final class ConnectionWatch implements BeanPostProcessor {
             if (call.getMethod().getDeclaringClass() == InfrastructureProxy.class) {
                 return TransactionSynchronizationUtils.unwrapResourceIfNecessary(pool);
             }
-            Object result = AopUtils.invokeJoinpointUsingReflection(pool, call.getMethod(), call.getArguments());
             JdbcSource source = sources.get(pool);
-            return source != null && result instanceof Connection connection ? source.handOut(connection) : result;
+            return source != null && call.getMethod().getName().equals("getConnection")
+                    ? source.handOut(() -> (Connection) Objects.requireNonNull(invoke(pool, call)))
+                    : invoke(pool, call);
         });
         return (DataSource) proxy.getProxy();
+    }
+
+    private static @Nullable Object invoke(DataSource pool, MethodInvocation call) throws Throwable {
+        return AopUtils.invokeJoinpointUsingReflection(pool, call.getMethod(), call.getArguments());
     }
 
     private static boolean canBeExtended(Class<?> type) {

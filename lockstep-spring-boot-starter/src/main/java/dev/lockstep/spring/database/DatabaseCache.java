@@ -48,6 +48,10 @@ final class DatabaseCache implements Cache {
         return opening.level();
     }
 
+    boolean isNeverOlder() {
+        return level() == LockstepDatabaseProperties.Level.NEVER_OLDER;
+    }
+
     ReadThrough<Object, Object> values() {
         return opening.get().values();
     }
@@ -112,27 +116,23 @@ final class DatabaseCache implements Cache {
         }
         // A new transaction suspends only a transaction of the same source, together with its JPA state.
         boolean apart = call.isApart() && parts.source().inUse() != null;
-        if (!apart && !parts.source().showsNewest()) {
-            ValueWrapper found = found(parts.values().peek(whole));
-            if (found == null) {
-                willNotKeep();
-            }
-            return found;
-        }
-        Lookup<Object> lookup = parts.values().lookUp(whole);
+        boolean showsNewest = apart || parts.source().showsNewest();
+        Lookup<Object> lookup =
+                showsNewest ? parts.values().lookUp(whole) : parts.values().peek(whole);
         if (lookup.isFound()) {
             return found(lookup);
         }
-        FirstLevelCaches.empty();
-        if (!lookup.mayFill()) {
-            lookup.close();
-            return null;
+        if (showsNewest) {
+            FirstLevelCaches.empty();
         }
         PendingLoad load = new PendingLoad(this, text, lookup, parts.source(), apart);
-        if (load.isInVain()) {
-            load.giveUp(); // now, so that nobody waits for it
+        if (!showsNewest || (lookup.mayFill() && load.isInVain())) {
             willNotKeep();
-        } else {
+            load.giveUp(); // now, so that nobody waits for it
+        } else if (!lookup.mayFill()) {
+            load.giveUp();
+        }
+        if (lookup.mayFill() || isNeverOlder()) {
             call.add(load);
         }
         return null;
@@ -179,13 +179,10 @@ final class DatabaseCache implements Cache {
                 return unwrapped(found);
             }
             T value;
-            CachedCall.running(true);
             try {
-                value = loader.call();
+                value = CachedCall.run(loader::call);
             } catch (Exception e) {
                 throw new ValueRetrievalException(key, loader, e);
-            } finally {
-                CachedCall.running(false);
             }
             keep(call, key, value);
             return value;
@@ -217,13 +214,7 @@ final class DatabaseCache implements Cache {
             if (found != null) {
                 return CompletableFuture.completedFuture(unwrapped(found));
             }
-            CompletableFuture<T> loading;
-            CachedCall.running(true);
-            try {
-                loading = loader.get();
-            } finally {
-                CachedCall.running(false);
-            }
+            CompletableFuture<T> loading = CachedCall.run(loader::get);
             PendingLoad load = take(call, key);
             return load == null
                     ? loading

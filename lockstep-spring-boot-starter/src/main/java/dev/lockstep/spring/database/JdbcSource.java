@@ -3,10 +3,12 @@ package dev.lockstep.spring.database;
 import dev.lockstep.readthrough.CachedDatabase;
 import dev.lockstep.readthrough.Changes;
 import dev.lockstep.readthrough.DatabaseException;
+import dev.lockstep.readthrough.PrimaryCheck;
 import java.lang.reflect.Field;
 import java.nio.charset.StandardCharsets;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 import java.util.Set;
@@ -38,7 +40,6 @@ final class JdbcSource implements ValueSource {
     private final boolean inAutocommit;
     private final boolean routed;
     private final boolean known;
-    private final Set<Connection> asked = Collections.synchronizedSet(Collections.newSetFromMap(new WeakHashMap<>()));
     private final ThreadLocal<Set<Connection>> unwatched =
             ThreadLocal.withInitial(() -> Collections.newSetFromMap(new WeakHashMap<>(2)));
 
@@ -108,30 +109,78 @@ final class JdbcSource implements ValueSource {
     }
 
     @Override
-    public boolean mayShow(boolean older) {
+    public boolean mayShow(PrimaryCheck check, boolean older) {
         if (!isInUse()) {
             return false;
         }
         Connection connection = DataSourceUtils.getConnection(source);
         try {
-            return caches.mayKeepWhatWasReadBy(connection, older);
+            return check.mayKeep(connection, older);
         } finally {
             DataSourceUtils.releaseConnection(connection, source);
         }
     }
 
-    /** Watches a connection only during a load, since a pool knows its connections by their class and identity. */
-    Connection handOut(Connection connection) {
-        // A proxy of Spring is not the pool's own anyway, and to ask a lazy one now would make it connect.
-        if (CachedCall.isLoading() || isProxyOfSpring(connection)) {
-            return WatchedConnection.of(connection, this);
+    /** Takes a connection from a pool, and may throw what that does. */
+    interface Pool {
+        Connection take() throws Throwable;
+    }
+
+    /**
+     * Takes connections until one leads to the right server. Watches it only during a load, since a pool knows its connections by their
+     * class and identity.
+     */
+    Connection handOut(Pool pool) throws Throwable {
+        PrimaryCheck check = check();
+        while (true) {
+            Connection connection = pool.take();
+            // A proxy of Spring is not the pool's own anyway, and to ask a lazy one now would make it connect.
+            if (isProxyOfSpring(connection)) {
+                return WatchedConnection.of(connection, this);
+            }
+            if (!mayAsk() || !check.discards(connection)) {
+                if (CachedCall.isLoading()) {
+                    return WatchedConnection.of(connection, this);
+                }
+                stillOpen().add(connection);
+                return connection;
+            }
         }
-        // Without autocommit the question begins a transaction, and only one that is nobody else's may be ended.
-        if (inAutocommit || !TransactionSynchronizationManager.isActualTransactionActive()) {
-            askBeforeUse(connection);
+    }
+
+    /**
+     * Asks a watched connection that goes back to its pool, and ends it if it leads to the wrong server. So a proxy that sends reads to a
+     * replica is known before a load ends that used this connection on another thread.
+     */
+    void takeBack(Connection connection) {
+        if (!TransactionSynchronizationManager.isActualTransactionActive() && check().discards(connection)) {
+            CachedCall.eachLoad(load -> {
+                if (load.source == this) {
+                    load.connections.wasDiscarded();
+                }
+            });
         }
-        stillOpen().add(connection);
-        return connection;
+    }
+
+    /** Without autocommit the question begins a transaction, and only one that is nobody else's may be ended. */
+    private boolean mayAsk() {
+        return inAutocommit || !TransactionSynchronizationManager.isActualTransactionActive();
+    }
+
+    /** That of the innermost load that needs the primary, or else that of any load. */
+    private PrimaryCheck check() {
+        List<LoadConnections> loads = new ArrayList<>(1);
+        CachedCall.eachLoad(load -> {
+            if (load.source == this) {
+                loads.add(load.connections);
+            }
+        });
+        for (LoadConnections load : loads) {
+            if (load.strict) {
+                return load.check;
+            }
+        }
+        return loads.isEmpty() ? caches.checkConnections() : loads.get(0).check;
     }
 
     private static boolean isProxyOfSpring(Connection connection) {
@@ -139,16 +188,6 @@ final class JdbcSource implements ValueSource {
             return connection.isWrapperFor(ConnectionProxy.class);
         } catch (SQLException e) {
             return false;
-        }
-    }
-
-    private void askBeforeUse(Connection connection) {
-        try {
-            if (askIfNew(connection) && !connection.getAutoCommit()) {
-                connection.rollback();
-            }
-        } catch (SQLException e) {
-            // It is broken, and its user will be told.
         }
     }
 
@@ -170,24 +209,6 @@ final class JdbcSource implements ValueSource {
         } catch (SQLException e) {
             return true;
         }
-    }
-
-    /**
-     * Asks each connection of the pool once, whatever it is used for. So a proxy that sends its reads to a replica is known before a
-     * load ends that used it on another thread.
-     *
-     * @return whether it has asked now
-     */
-    boolean askIfNew(Connection connection) {
-        try {
-            if (asked.add(connection.unwrap(Connection.class)) && !hasOtherServers()) {
-                caches.mayKeepWhatWasReadBy(connection, false);
-                return true;
-            }
-        } catch (SQLException e) {
-            // It is broken, and will answer no load.
-        }
-        return false;
     }
 
     @Override

@@ -9,13 +9,14 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.springframework.transaction.support.TransactionSynchronizationManager;
 
-/** A value that a method of the application is loading, with the right to keep it for others. Belongs to one thread at a time. */
+/** A value that a method of the application is loading, and any right to keep it for others. Belongs to one thread at a time. */
 final class PendingLoad {
 
     final DatabaseCache cache;
     final String key;
     private final Lookup<Object> lookup;
-    private final ValueSource source;
+    final ValueSource source;
+    final LoadConnections connections;
     private final @Nullable Object connection;
     private final boolean older;
     private final boolean apart;
@@ -24,6 +25,9 @@ final class PendingLoad {
     private boolean asked;
     private boolean wasApart;
     private boolean doubtful;
+
+    /** Null until the method's last run has ended. */
+    private @Nullable Boolean mayKeep;
 
     /**
      * Begins when the key was looked up, and before anything is loaded.
@@ -38,18 +42,22 @@ final class PendingLoad {
         connection = source.inUse();
         older = connection != null;
         this.apart = apart;
+        connections = new LoadConnections(cache, source, apart);
         unwatched = isInTransaction() ? List.of() : source.unwatched();
     }
 
     /** Whether it is certain before the load that the value will not be kept. */
     boolean isInVain() {
-        return older && !apart && !source.mayShow(true);
+        return older && !apart && !source.mayShow(connections.check, true);
     }
 
     /** Records a statement's connection. That of a transaction is checked at its commit or the method's end. */
     void uses(ValueSource of, Connection used) {
-        if (of == source && !isInTransaction()) {
-            unasked.add(used);
+        if (of == source) {
+            connections.prepare(used);
+            if (!isInTransaction()) {
+                unasked.add(used);
+            }
         }
     }
 
@@ -61,8 +69,9 @@ final class PendingLoad {
     void leaves(Connection used) {
         if (unasked.remove(used)) {
             asked = true;
-            doubtful = doubtful || !source.caches().mayKeepWhatWasReadBy(used, false);
+            doubtful |= !connections.check.mayKeep(used, false);
         }
+        connections.release(used);
     }
 
     /** A transaction that began after the lookup is about to commit on this thread: the value may come from there. */
@@ -71,7 +80,7 @@ final class PendingLoad {
         wasApart |= own;
         asked = true;
         // The writers' locks do not cover a transaction in another database, or on a replica.
-        doubtful |= (apart && !own) || !source.mayShow(older && !own);
+        doubtful |= (apart && !own) || !source.mayShow(connections.check, older && !own);
     }
 
     /** A transaction was rolled back meanwhile, and what it had written may be in the value. */
@@ -79,26 +88,56 @@ final class PendingLoad {
         doubtful = true;
     }
 
+    /** Asks the connections of a run that has ended, and returns whether the method has to run again. */
+    boolean needsAnotherRun(boolean failed) {
+        if (mayKeep != null) {
+            return false;
+        }
+        mayKeep = !failed && isPublic();
+        connections.releaseAll();
+        return connections.needAnotherRun(failed);
+    }
+
+    /** Forgets a run whose answer is not used. */
+    void restart() {
+        connections.restart();
+        mayKeep = null;
+        unasked.clear();
+        asked = false;
+        wasApart = false;
+        doubtful = false;
+    }
+
     /** The method has returned on the thread that called it. */
     void loaded(@Nullable Object value) {
+        end(value, mayKeep == null ? isPublic() : mayKeep);
+    }
+
+    /** Asks every connection, also after the first no: its answer decides whether the caller may have the value. */
+    private boolean isPublic() {
         List.copyOf(unasked).forEach(this::leaves);
-        end(value, !doubtful && (apart ? wasApart : mayShow()) && mayShowUnwatched());
+        boolean shown = apart ? wasApart : mayShow();
+        for (Connection held : unwatched) {
+            shown &= mayShowUnwatched(held);
+        }
+        return shown && !doubtful;
     }
 
     /**
      * A connection from before the load may have answered it, such as that of a request's EntityManager. If the load had another, it is
-     * not asked: it may be in the middle of a long result.
+     * seldom asked: it may be in the middle of a long result.
      */
-    private boolean mayShowUnwatched() {
-        return unwatched.stream()
-                .allMatch(held -> asked
-                        ? !source.hasOtherServers() && mayShowUnseen()
-                        : source.caches().mayKeepWhatWasReadBy(held, false));
+    private boolean mayShowUnwatched(Connection held) {
+        if (!asked) {
+            return connections.check.mayKeep(held, false);
+        }
+        connections.askIfDoubtful(held);
+        return !source.hasOtherServers() && mayShowUnseen();
     }
 
     private boolean mayShow() {
         boolean held = older || (source.canBeAsked() && source.inUse() != null);
-        return held ? source.mayShow(older) : asked || mayShowUnseen();
+        return held ? source.mayShow(connections.check, older) : asked || mayShowUnseen();
     }
 
     private boolean mayShowUnseen() {
@@ -110,9 +149,9 @@ final class PendingLoad {
         end(value, !doubtful && !source.hasOtherServers() && mayShowUnseen());
     }
 
-    private void end(@Nullable Object value, boolean mayKeep) {
+    private void end(@Nullable Object value, boolean keeps) {
         try (lookup) {
-            if (mayKeep) {
+            if (keeps) {
                 lookup.fill(value);
             }
         }

@@ -2,6 +2,7 @@ package dev.lockstep.spring.database;
 
 import dev.lockstep.readthrough.CachedDatabase;
 import dev.lockstep.readthrough.Changes;
+import dev.lockstep.readthrough.PrimaryCheck;
 import java.lang.reflect.Proxy;
 import java.sql.SQLException;
 import java.sql.SQLFeatureNotSupportedException;
@@ -33,7 +34,7 @@ record UnknownSource(CachedDatabase caches) implements ValueSource {
     }
 
     @Override
-    public boolean mayShow(boolean older) {
+    public boolean mayShow(PrimaryCheck check, boolean older) {
         return true;
     }
 

@@ -2,6 +2,7 @@ package dev.lockstep.spring.database;
 
 import dev.lockstep.readthrough.CachedDatabase;
 import dev.lockstep.readthrough.Changes;
+import dev.lockstep.readthrough.PrimaryCheck;
 import java.sql.Connection;
 import java.sql.SQLException;
 import java.util.List;
@@ -32,7 +33,7 @@ interface ValueSource extends AutoCloseable {
      *
      * @param older whether it had its connection before the load
      */
-    boolean mayShow(boolean older);
+    boolean mayShow(PrimaryCheck check, boolean older);
 
     /** Whether the database can say which server answers. A cache that is soon-equal also works beside those that cannot. */
     boolean canBeAsked();

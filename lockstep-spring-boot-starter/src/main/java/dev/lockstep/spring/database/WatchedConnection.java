@@ -7,6 +7,7 @@ import java.lang.reflect.Proxy;
 import java.sql.Connection;
 import java.sql.Statement;
 import java.util.Arrays;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import org.springframework.aop.support.AopUtils;
 import org.springframework.util.ClassUtils;
@@ -22,6 +23,10 @@ final class WatchedConnection implements InvocationHandler {
                     .toArray(Class<?>[]::new);
         }
     };
+
+    /** The application must not find a transaction that it did not begin. */
+    private static final Set<String> OF_TRANSACTIONS =
+            Set.of("getAutoCommit", "setAutoCommit", "setReadOnly", "setTransactionIsolation");
 
     private final Connection connection;
     private final JdbcSource source;
@@ -50,7 +55,9 @@ final class WatchedConnection implements InvocationHandler {
         } else if (used && method.getName().equals("close")) {
             used = false;
             CachedCall.eachLoad(load -> load.leaves(connection));
-            source.askIfNew(connection);
+            source.takeBack(connection);
+        } else if (OF_TRANSACTIONS.contains(method.getName())) {
+            CachedCall.eachLoad(load -> load.connections.release(connection));
         }
         return AopUtils.invokeJoinpointUsingReflection(connection, method, arguments);
     }

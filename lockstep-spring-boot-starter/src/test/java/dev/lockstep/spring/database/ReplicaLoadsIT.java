@@ -6,6 +6,7 @@ import static org.assertj.core.api.Assumptions.assumeThat;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.localdatabase.DatabasePair;
+import dev.lockstep.readthrough.ReadThrough;
 import jakarta.persistence.EntityManager;
 import java.nio.file.Path;
 import java.util.List;
@@ -107,7 +108,7 @@ class ReplicaLoadsIT {
     @Import({Readers.class, Routed.class})
     static class RoutedReaders {}
 
-    private record Reader(String name, Cache cache, IntUnaryOperator read) {
+    record Reader(String name, Cache cache, IntUnaryOperator read) {
 
         void keeps(int id) {
             Shop.fill(cache, id, () -> read.applyAsInt(id));
@@ -134,7 +135,7 @@ class ReplicaLoadsIT {
     }
 
     /** Those whose connections the cache sees. */
-    private static List<Reader> readers(ConfigurableApplicationContext shop) {
+    static List<Reader> readers(ConfigurableApplicationContext shop) {
         Shop.Prices prices = shop.getBean(Shop.Prices.class);
         JpaCacheIT.Products jpa = shop.getBean(JpaCacheIT.Products.class);
         Cache cache = Shop.cache(shop, "prices");
@@ -185,7 +186,13 @@ class ReplicaLoadsIT {
                 elsewhere.remove();
                 reader.keeps(id);
             }
+            // These methods insist on the replica.
+            assertThat(replicaAnswers(shop, "mybatis")).isEqualTo(level.equals("never-older") ? 3 : 0);
         }
+    }
+
+    private static long replicaAnswers(ConfigurableApplicationContext shop, String cache) {
+        return ((ReadThrough<?, ?>) Shop.cache(shop, cache).getNativeCache()).replicaAnswers();
     }
 
     /** Behind a router, a replica is no sign of trouble: only the connection itself can tell. */
@@ -239,7 +246,7 @@ class ReplicaLoadsIT {
 
     @ParameterizedTest
     @ValueSource(strings = {"never-older", "soon-equal"})
-    void nothingIsKeptThatPgpoolHasReadFromAReplica(String level) {
+    void behindPgpoolThePrimaryAnswersTheLoadsThatAreSeen(String level) {
         assumeThat(Shop.PGPOOL).as("-Dlockstep.pgpool-bin").isNotEmpty();
         try (LocalDeployment redis = LocalRedis.standalone().start();
                 DatabasePair pair = DatabasePair.behindPgpool(Path.of(Shop.PGPOOL));
@@ -252,7 +259,11 @@ class ReplicaLoadsIT {
                     .doesNotKeep(99);
             int id = 0;
             for (Reader reader : readers(shop)) {
-                reader.doesNotKeep(++id);
+                // The replica is two seconds behind.
+                shop.getBean(JdbcTemplate.class).update("update product set price = 1 where id = ?", ++id);
+                assertThat(reader.read().applyAsInt(id)).as(reader.name()).isEqualTo(1);
+                reader.keeps(id);
+                assertThat(replicaAnswers(shop, reader.cache().getName())).isZero();
             }
         }
     }

@@ -7,6 +7,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.localdatabase.DatabasePair;
 import dev.lockstep.readthrough.CachedDatabase;
 import dev.lockstep.readthrough.TestDatabase;
+import java.net.URI;
 import java.nio.file.Path;
 import java.sql.SQLException;
 import java.time.Duration;
@@ -105,6 +106,20 @@ class Shop {
 
     static ConfigurableApplicationContext start(
             String host, int port, String database, Class<?> more, String... properties) {
+        return builder(host, port, database, more, properties).run();
+    }
+
+    /** Starts one on the test's own DataSource. */
+    static ConfigurableApplicationContext start(
+            LocalDeployment redis, DataSource database, Class<?> more, String... properties) {
+        URI address = URI.create(redis.uri());
+        return builder(address.getHost(), address.getPort(), "", more, properties)
+                .initializers(context -> context.getBeanFactory().registerSingleton("dataSource", database))
+                .run();
+    }
+
+    private static SpringApplicationBuilder builder(
+            String host, int port, String database, Class<?> more, String... properties) {
         List<String> all = new ArrayList<>(List.of(
                 "spring.data.redis.host=" + host,
                 "spring.data.redis.port=" + port,
@@ -119,8 +134,7 @@ class Shop {
         return new SpringApplicationBuilder(Shop.class, more)
                 .web(WebApplicationType.NONE)
                 .properties(all.toArray(String[]::new))
-                .registerShutdownHook(false)
-                .run();
+                .registerShutdownHook(false);
     }
 
     @Bean

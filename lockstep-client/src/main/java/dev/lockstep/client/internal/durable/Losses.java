@@ -159,6 +159,14 @@ public final class Losses {
         return journal.isEmpty();
     }
 
+    /** Whether a repair is under way, or a failover could still make one necessary. */
+    public boolean mayNeedRepair() {
+        return shard.history.isRepairing()
+                || (!letGo()
+                        && journal.invalidates()
+                        && replicas.copies().stream().anyMatch(Replicas.Copy::counts));
+    }
+
     /** Reports the writes that the shard's new lineage lacks. */
     public void rebased(Lineage lineage) {
         report(journal.rebased(shard.name(), lineage));

@@ -39,6 +39,7 @@ final class WriteJournal {
         byte[] data = new byte[FIRST_ROOM];
         int used;
         int keys;
+        boolean invalidates;
 
         Batch(Mark mark) {
             this.mark = mark;
@@ -57,6 +58,7 @@ final class WriteJournal {
             System.arraycopy(bytes, from, data, used + KEY_OVERHEAD, length);
             used += KEY_OVERHEAD + length;
             keys++;
+            this.invalidates |= invalidates;
         }
 
         void addLost(boolean certain, List<LostWrites.Write> lost) {
@@ -191,6 +193,11 @@ final class WriteJournal {
         return lost.isEmpty() && unknown == 0 && !confirmedToo
                 ? null
                 : new LostWrites(shard, lineage.history(), lost, unknown, confirmedToo);
+    }
+
+    /** Whether it holds a write whose keys have to be deleted if it is lost. */
+    synchronized boolean invalidates() {
+        return batches.stream().anyMatch(batch -> batch.invalidates);
     }
 
     synchronized void clear() {

@@ -1,0 +1,137 @@
+package dev.lockstep.readthrough;
+
+import dev.lockstep.client.Lockstep;
+import dev.lockstep.client.RepairPolicy;
+import dev.lockstep.client.View;
+import java.sql.SQLException;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.ThreadPoolExecutor;
+import javax.sql.DataSource;
+import org.jspecify.annotations.Nullable;
+
+/** Puts the parts of each cache of a database together, and owns those that need closing. */
+final class CacheAssembly {
+
+    /** How long a read waits for Redis before it asks the database. */
+    private static final Duration READ_PATIENCE = Duration.ofMillis(250);
+
+    /** How long a writer waits for Redis before it continues without it. The wait that follows doubles this. */
+    private static final Duration WRITE_PATIENCE = Duration.ofSeconds(1);
+
+    private final Lockstep redis;
+    private final DataSource database;
+    private final ConnectionChecks checks;
+    private final TimeAndRandom sources;
+    private final ThreadPoolExecutor refreshers = Refreshes.threads();
+    private final List<NearValues<?, ?>> nears = new ArrayList<>();
+
+    CacheAssembly(Lockstep redis, DataSource database, ConnectionChecks checks, TimeAndRandom sources) {
+        this.redis = redis;
+        this.database = database;
+        this.checks = checks;
+        this.sources = sources;
+    }
+
+    /**
+     * @param loader null if callers load by themselves
+     * @param writers null if the cache is soon-equal
+     */
+    <K, V> ReadThrough<K, V> cache(
+            String name, @Nullable Loader<K, V> loader, CacheSpec<V> spec, @Nullable WriterTransactions writers)
+            throws SQLException {
+        boolean neverOlder = writers != null;
+        DatabaseGate guard = writers == null ? null : writers.gate();
+        View<String, String> view = redis.primary()
+                .codec(RedisEntries.CODEC)
+                .repairing(neverOlder ? RepairPolicy.IGNORE : RepairPolicy.INVALIDATE);
+        RedisEntries entries = new RedisEntries(name, view.within(READ_PATIENCE), !neverOlder);
+        Cells cells = new Cells(name);
+        ReplicaAnswers replicas = new ReplicaAnswers(name, spec, () -> clear(view, cells), sources.clock());
+        Loads<K, V> loads = new Loads<>(
+                database, loader == null ? refusing(name) : loader, spec, checks, replicas, sources.clock());
+        if (loader != null && replicas.dependsOnStart()) {
+            inBackground(loads::meetDatabase);
+        }
+        Gate gate = gate(guard, cells, entries);
+        Warnings warnings = new Warnings();
+        Refreshes<K, V> refreshes = new Refreshes<>(cells, spec, gate, entries, loads, sources, refreshers);
+        NearValues<K, V> near = near(cells, spec, gate, refreshes, entries, guard);
+        Reads<K, V> reads = new Reads<>(cells, spec, gate, entries, loads, sources, warnings, (key, payload) -> {
+            refreshes.shown(key, Payload.dueAt(payload));
+            if (near != null) {
+                near.keep(key);
+            }
+        });
+        Writer writer = null;
+        if (writers != null) {
+            RedisEntries patient = new RedisEntries(name, view.within(WRITE_PATIENCE), false);
+            writer = new Writer(writers, cells, gate, patient, sources.clock(), warnings, WRITE_PATIENCE.toNanos());
+        }
+        return new ReadThrough<>(cells, reads, loads, refreshes, near, writer, view, sources.clock(), warnings);
+    }
+
+    private static <K, V> Loader<K, V> refusing(String name) {
+        return (connection, key) -> {
+            throw new IllegalStateException("The cache " + name + " has no loader. Use lookUp(key), load by"
+                    + " yourself what is missing, and fill it");
+        };
+    }
+
+    private static void clear(View<String, String> redis, Cells cells) {
+        redis.async().del(cells.names().stream().map(Cell::key).toArray(String[]::new));
+    }
+
+    /** For what must not delay the application's start, since the database may be away. */
+    private void inBackground(Runnable work) {
+        try {
+            refreshers.execute(work);
+        } catch (RejectedExecutionException e) {
+            // Closed, or too busy: it was only a precaution.
+        }
+    }
+
+    private synchronized <K, V> @Nullable NearValues<K, V> near(
+            Cells cells,
+            CacheSpec<V> spec,
+            Gate gate,
+            Refreshes<K, V> refreshes,
+            RedisEntries entries,
+            @Nullable DatabaseGate guard)
+            throws SQLException {
+        CacheSpec.NearSpec wanted = spec.near();
+        if (guard != null) {
+            // Rounded up, since writers wait for whole milliseconds.
+            guard.near(
+                    cells.lock(),
+                    wanted == null ? 0 : (int) wanted.lease().plusNanos(999_999).toMillis());
+        }
+        if (wanted == null) {
+            return null;
+        }
+        NearValues<K, V> near = new NearValues<>(
+                cells,
+                spec,
+                gate,
+                refreshes,
+                new Tripwires(cells, spec, entries),
+                redis.primary().within(READ_PATIENCE));
+        nears.add(near);
+        return near;
+    }
+
+    private Gate gate(@Nullable DatabaseGate guard, Cells cells, RedisEntries entries) {
+        if (guard == null) {
+            return OpenGate.INSTANCE;
+        }
+        return guard.database().isMysql() ? new SchemaGate(guard, cells, entries, sources) : guard;
+    }
+
+    synchronized void close() {
+        refreshers.getQueue().clear();
+        refreshers.shutdown(); // running loads finish
+        nears.forEach(NearValues::close);
+    }
+}

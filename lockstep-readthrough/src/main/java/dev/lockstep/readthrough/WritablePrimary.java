@@ -1,0 +1,62 @@
+package dev.lockstep.readthrough;
+
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.function.LongSupplier;
+
+/** The primary of caches that are soon equal. They have no gate, so they take any server that accepts writes. Galera has several. */
+final class WritablePrimary extends KnownPrimary {
+
+    private final Set<String> writable = ConcurrentHashMap.newKeySet();
+    private boolean heardOfAny;
+
+    WritablePrimary(Database database, LongSupplier clock) {
+        super(database, clock);
+    }
+
+    @Override
+    boolean is(String server) {
+        return writable.contains(server);
+    }
+
+    @Override
+    synchronized Origin judge(String server, boolean onlyReads) {
+        boolean first = !heardOfAny;
+        heardOfAny = true;
+        if (onlyReads) {
+            if (writable.remove(server)) {
+                former.add(server);
+                changed();
+            }
+            return notPrimary(server);
+        }
+        boolean isSuccessor = !first && !writable.contains(server);
+        if (isSuccessor) {
+            former.remove(server);
+            changed(); // first, so that no other thread finds the server known and the count unchanged
+        }
+        writable.add(server);
+        return new Origin(isSuccessor ? Origin.Kind.SUCCESSOR : Origin.Kind.PRIMARY, server);
+    }
+
+    @Override
+    boolean isThere() {
+        return !writable.isEmpty();
+    }
+
+    @Override
+    boolean wasEverThere() {
+        return isThere() || !former.isEmpty();
+    }
+
+    @Override
+    boolean isCurrent() {
+        return true;
+    }
+
+    /** PostgreSQL becomes a replica only by a new start, which gives it another name. */
+    @Override
+    boolean mayMissChanges() {
+        return database.isMysql();
+    }
+}
