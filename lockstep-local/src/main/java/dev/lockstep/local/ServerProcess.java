@@ -3,6 +3,7 @@ package dev.lockstep.local;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.OutputStream;
 import java.lang.ProcessBuilder.Redirect;
 import java.nio.file.Files;
@@ -21,7 +22,7 @@ import java.util.concurrent.TimeUnit;
  * mask, because redis-server rewrites its configuration file, passwords included, with mode 0644.
  */
 final class ServerProcess {
-    private static final String GATE = "umask 077; read -r word || exit 1; exec \"$@\" </dev/null";
+    private static final String GATE = "umask 077; read -r word || exit 1; exec \"$@\"";
     private static final Duration SIGNAL_BOUND = Duration.ofSeconds(5);
 
     private final Process process;
@@ -33,23 +34,42 @@ final class ServerProcess {
     }
 
     static ServerProcess start(Guardian guardian, List<String> server, Path folder, Path log) {
-        List<String> command = new ArrayList<>(Guardian.ownSession());
-        command.addAll(List.of("sh", "-c", GATE, "lockstep-server"));
-        command.addAll(server);
         try {
-            Process process = new ProcessBuilder(command)
-                    .directory(folder.toFile())
-                    .redirectErrorStream(true)
-                    .redirectOutput(Redirect.appendTo(log.toFile()))
-                    .start();
-            watch(guardian, process);
-            try (OutputStream gate = process.getOutputStream()) {
-                gate.write("start\n".getBytes(UTF_8));
-            }
-            return new ServerProcess(process, guardian);
+            ServerProcess started = start(
+                    guardian,
+                    gated(GATE + " </dev/null", server)
+                            .directory(folder.toFile())
+                            .redirectErrorStream(true)
+                            .redirectOutput(Redirect.appendTo(log.toFile())));
+            started.input().close();
+            return started;
         } catch (IOException e) {
             throw new LocalRedisException("Cannot start " + server.get(0) + " in " + folder, e);
         }
+    }
+
+    /** Starts a program that keeps its pipes to this JVM, and shares its stderr. */
+    static ServerProcess withPipes(Guardian guardian, List<String> program) {
+        try {
+            return start(guardian, gated(GATE, program).redirectError(Redirect.INHERIT));
+        } catch (IOException e) {
+            throw new LocalRedisException("Cannot start " + program.get(0), e);
+        }
+    }
+
+    private static ProcessBuilder gated(String gate, List<String> program) {
+        List<String> command = new ArrayList<>(Guardian.ownSession());
+        command.addAll(List.of("sh", "-c", gate, "lockstep-server"));
+        command.addAll(program);
+        return new ProcessBuilder(command);
+    }
+
+    private static ServerProcess start(Guardian guardian, ProcessBuilder gated) throws IOException {
+        Process process = gated.start();
+        watch(guardian, process);
+        process.getOutputStream().write("start\n".getBytes(UTF_8));
+        process.getOutputStream().flush();
+        return new ServerProcess(process, guardian);
     }
 
     private static void watch(Guardian guardian, Process process) {
@@ -63,6 +83,14 @@ final class ServerProcess {
 
     long pid() {
         return process.pid();
+    }
+
+    OutputStream input() {
+        return process.getOutputStream();
+    }
+
+    InputStream output() {
+        return process.getInputStream();
     }
 
     boolean isAlive() {

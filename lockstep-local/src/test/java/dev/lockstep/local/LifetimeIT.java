@@ -42,12 +42,19 @@ class LifetimeIT {
             List<String> words = Arrays.asList(args);
             LocalRedis plan = words.contains("cluster") ? LocalRedis.cluster() : LocalRedis.sentinel();
             LocalDeployment redis = plan.start();
+            List<Long> pids = new ArrayList<>(
+                    redis.servers().stream().map(LocalServer::pid).toList());
+            if (words.contains("application")) {
+                LocalProcess application = LocalProcess.start(List.of("cat"));
+                application.pause();
+                pids.add(application.pid());
+            }
             if (words.contains("paused")) {
                 redis.server("node-1").pause();
                 redis.servers().get(redis.servers().size() - 1).pause();
             }
-            System.out.println(words(redis.servers().stream().map(LocalServer::pid)) + ";"
-                    + words(redis.guardianPids().stream()) + ";" + redis.directory());
+            System.out.println(
+                    words(pids.stream()) + ";" + words(redis.guardianPids().stream()) + ";" + redis.directory());
             Thread.currentThread().join();
         }
 
@@ -85,7 +92,9 @@ class LifetimeIT {
         assertThat(line).as("what the JVM with the deployment says").isNotNull();
         String[] parts = line.split(";");
         Household household = new Household(jvm.toHandle(), pids(parts[0]), pids(parts[1]), Path.of(parts[2]));
-        assertThat(household.everyone()).hasSize(9).allMatch(LifetimeIT::exists);
+        assertThat(household.everyone())
+                .hasSize(List.of(args).contains("application") ? 10 : 9)
+                .allMatch(LifetimeIT::exists);
         assertThat(household.folder()).isDirectory();
         return household;
     }
@@ -133,8 +142,8 @@ class LifetimeIT {
     }
 
     @Test
-    void theJvmIsKilledWhileServersAreFrozen() throws Exception {
-        Household household = start("paused");
+    void theJvmIsKilledWhileServersAndAnApplicationAreFrozen() throws Exception {
+        Household household = start("paused", "application");
         signal("KILL", List.of(household.jvm().pid()));
         assertNothingIsLeftOf(household);
     }
