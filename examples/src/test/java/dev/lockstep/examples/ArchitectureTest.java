@@ -56,7 +56,7 @@ class ArchitectureTest {
             "Watch Http",
             "topology nearcache sync drill doctor cli local",
             "TopologyWatcher Drill CopyDrill DatabaseDrill Sync Verify Observation Asker Deadline Flow NodeProxy"
-                    + " Certificates RepeatedComparison WatcherLoop TopologyMonitor Load LoadRun LoadProgress Restore FileCheck Backup BackupAge");
+                    + " ApplicationMain Certificates RepeatedComparison WatcherLoop TopologyMonitor Load LoadRun LoadProgress Restore FileCheck Backup BackupAge");
 
     /** The drill draws only from a seed; sync draws keys of hashes, and names. */
     private static final Map<String, String> RANDOM = Map.of(

@@ -13,6 +13,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Arrays;
 import java.util.Locale;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
@@ -312,7 +313,11 @@ final class DrillOptions {
             settings = settings.withDuration(duration);
         }
         if (faults != null) {
-            settings = settings.withFaults(FaultKind.parse(faults, what));
+            Set<FaultKind> kinds = FaultKind.parse(faults, what);
+            if (faults.strip().equals("all")) {
+                kinds.add(FaultKind.PAUSE_APP); // the other workloads lack it
+            }
+            settings = settings.withFaults(kinds);
         }
         DrillSettings.Load usual = settings.load();
         return settings.withServerBin(serverBin)

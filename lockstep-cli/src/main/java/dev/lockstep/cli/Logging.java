@@ -24,10 +24,18 @@ public final class Logging extends ContextAwareBase implements Configurator {
     private static final String TIMED =
             "%d{yyyy-MM-dd'T'HH:mm:ss.SSSXXX} %-5level %replace(%msg){'\\s*[\\p{Cntrl}\\v]+\\s*', ' '}%n";
 
+    /** The level that {@link #verbose} has set. A drill hands this system property on to the JVM of its clients. */
+    private static final String LEVEL = "lockstep.log-level";
+
     private static volatile boolean timed;
 
     @Override
     public ExecutionStatus configure(LoggerContext context) {
+        String level = System.getProperty(LEVEL);
+        if (level != null) {
+            installVerbose(context, Level.toLevel(level));
+            return ExecutionStatus.DO_NOT_INVOKE_NEXT_IF_ANY;
+        }
         install(context, BRIEF, Level.WARN);
         // Each command reports an unreachable primary in its own way, and a drill kills primaries on purpose.
         context.getLogger("dev.lockstep.topology.ShardWatch").setLevel(Level.ERROR);
@@ -40,7 +48,13 @@ public final class Logging extends ContextAwareBase implements Configurator {
     static void verbose(boolean everything) {
         LoggerContext context = (LoggerContext) LoggerFactory.getILoggerFactory();
         context.reset();
-        install(context, everything ? FULL : CHATTY, everything ? Level.DEBUG : Level.INFO);
+        Level level = everything ? Level.DEBUG : Level.INFO;
+        System.setProperty(LEVEL, level.toString());
+        installVerbose(context, level);
+    }
+
+    private static void installVerbose(LoggerContext context, Level level) {
+        install(context, level.equals(Level.DEBUG) ? FULL : CHATTY, level);
     }
 
     /**

@@ -53,6 +53,12 @@ class DrillCommandTest {
     }
 
     @Test
+    void allFaultsOfTheClientIncludeThePauseOfItsApplication() {
+        assertThat(command("--faults all")).contains(",pause-app");
+        assertThat(command("--workload database --faults all")).doesNotContain("pause-app");
+    }
+
+    @Test
     void theCommandThatAReportOfACopyNamesRunsTheSameDrill() {
         for (String line : List.of(
                 " --seed 1 --duration 40s",

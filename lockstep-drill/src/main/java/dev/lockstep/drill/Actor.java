@@ -1,5 +1,7 @@
 package dev.lockstep.drill;
 
+import java.io.Serializable;
+
 /**
  * One thread of the workload, and the session in which it calls.
  *
@@ -7,7 +9,7 @@ package dev.lockstep.drill;
  * @param session {@link #SHARED}, or the number of its own session
  * @param boundNanos how old its bounded reads may be; 0 if it makes none
  */
-record Actor(int thread, int session, long boundNanos) {
+record Actor(int thread, int session, long boundNanos) implements Serializable {
 
     /** The session of the threads that share one client's views, and therefore one floor of what they have seen. */
     static final int SHARED = -1;

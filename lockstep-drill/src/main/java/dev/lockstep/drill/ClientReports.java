@@ -1,6 +1,7 @@
 package dev.lockstep.drill;
 
 import dev.lockstep.topology.Promise;
+import java.io.Serializable;
 import java.util.List;
 import java.util.Map;
 
@@ -18,10 +19,11 @@ record ClientReports(
         Map<String, Long> lost,
         List<Emptied> emptied,
         boolean unconfirmed,
-        Map<Promise, String> unkept) {
+        Map<Promise, String> unkept)
+        implements Serializable {
     static final ClientReports NONE = new ClientReports(List.of(), Map.of(), List.of(), false);
 
-    record Emptied(long at, int shard) {}
+    record Emptied(long at, int shard) implements Serializable {}
 
     ClientReports {
         sessions = List.copyOf(sessions);

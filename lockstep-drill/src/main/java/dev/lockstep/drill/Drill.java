@@ -1,13 +1,14 @@
 package dev.lockstep.drill;
 
 import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalProcess;
 import dev.lockstep.local.LocalServer;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.function.Function;
 import java.util.stream.Collectors;
+import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -18,7 +19,8 @@ import org.jspecify.annotations.Nullable;
  * Report.write(result, Path.of("report.html"));
  * }</pre>
  *
- * <p>Each run starts servers of its own on 127.0.0.1 and leaves nothing behind. Not thread-safe.
+ * <p>Each run starts servers of its own on 127.0.0.1 and leaves nothing behind. It never freezes the calling JVM: if the schedule has
+ * {@link FaultKind#PAUSE_APP}, the clients run in another one, which gets the class path of the caller. Not thread-safe.
  */
 public final class Drill {
     /** Behind an address, calls go on this long after the last fault, to show that the client has found the primary again. */
@@ -30,13 +32,16 @@ public final class Drill {
 
     /** Lockstep, and plain Lettuce as control. */
     public Drill(DrillSettings settings) {
-        this(settings, List.of(LockstepSubject::new, LettuceSubject::new));
+        this(settings, Clients.USUAL);
     }
 
     Drill(DrillSettings settings, List<Subject.Connector> clients) {
         if (settings.faults().contains(FaultKind.GUARDED_EMPTY_PRIMARY)) {
             new Guard(settings.serverBin()).cli(); // fails before any server starts
         }
+        DrillSettings.require(
+                clients.equals(Clients.USUAL) || !settings.schedule().pausesApplication(),
+                "only the usual clients can run in a process of their own");
         this.settings = settings;
         this.clients = List.copyOf(clients);
     }
@@ -65,41 +70,47 @@ public final class Drill {
                 DrilledServers.start(settings.topology(), settings.serverBin(), System::nanoTime, listener);
         private final LocalDeployment deployment = servers.deployment();
         private final ObservedShards observed = servers.observed();
-        private final List<ClientRun> runs = new ArrayList<>();
+        private List<CallCount> shown = List.of();
 
         DrillResult play() throws InterruptedException {
             listener.onPhase("connecting clients");
             DrillEndpoint endpoint = settings.endpoint();
+            List<String> uris = endpoint == null ? List.of(deployment.uri()) : servers.behind(endpoint);
+            if (settings.schedule().pausesApplication()) {
+                try (ApplicationProcess application = new ApplicationProcess(uris, settings, observed::roles)) {
+                    return play(application, application.process());
+                }
+            }
             Subject.Context context = new Subject.Context(
-                    endpoint == null ? List.of(deployment.uri()) : servers.behind(endpoint),
-                    endpoint,
-                    settings.load().timeout(),
-                    servers::now,
-                    observed::isPrimary,
-                    observed::shardNamed);
-            // The control connects first. The first client loads Lettuce's classes, which could
-            // exceed Lockstep's timeout.
-            for (int i = clients.size() - 1; i >= 0; i--) {
-                runs.add(0, new ClientRun(clients.get(i).connect(context), settings, servers::now));
+                    uris, endpoint, settings.load().timeout(), servers::now, observed::isPrimary, observed::shardNamed);
+            try (Clients application = new Clients(clients, context, settings.load(), settings.seed())) {
+                return play(application, null);
             }
+        }
+
+        private DrillResult play(ClientApplication application, @Nullable LocalProcess process)
+                throws InterruptedException {
             listener.onPhase("running");
+            shown = application.counts();
             servers.startClock();
-            runs.forEach(ClientRun::start);
+            application.start(servers.origin());
             Schedule schedule = settings.schedule();
-            FaultLoop faults = servers.faults(schedule, keySlots(), runs.get(0)::answered);
-            servers.strike(
-                    faults, schedule.length(), () -> show(schedule.length().toNanos()));
-            if (endpoint != null) {
-                Duration longer = Duration.ofNanos(lastSettled(faults)).plus(AFTERWARDS);
-                servers.strike(faults, longer, () -> show(schedule.length().toNanos()));
+            Set<Integer> keySlots = application.keys().stream().map(Key::slot).collect(Collectors.toSet());
+            FaultLoop faults = servers.faults(
+                    schedule, keySlots, () -> application.counts().get(0).ok(), process);
+            Runnable meanwhile = () -> {
+                application.tick();
+                servers.reportProgress(schedule.length().toNanos(), nanos -> since(application.counts(), nanos));
+            };
+            servers.strike(faults, schedule.length(), meanwhile);
+            if (settings.endpoint() != null) {
+                servers.strike(faults, Duration.ofNanos(lastSettled(faults)).plus(AFTERWARDS), meanwhile);
             }
-            for (ClientRun run : runs) {
-                run.stop(settings.load().timeout().multipliedBy(2).plusSeconds(5));
-            }
+            application.finish();
             long end = servers.now();
             servers.recover(faults);
             listener.onPhase("judging");
-            return result(faults, end);
+            return result(application.records(), faults, end);
         }
 
         private long lastSettled(FaultLoop faults) {
@@ -109,19 +120,15 @@ public final class Drill {
                     .orElse(0);
         }
 
-        private Set<Integer> keySlots() {
-            return runs.stream()
-                    .flatMap(run -> run.keys().stream())
-                    .map(Key::slot)
-                    .collect(Collectors.toSet());
+        private List<DrillListener.Calls> since(List<CallCount> counts, long nanos) {
+            List<CallCount> before = shown;
+            shown = counts;
+            return IntStream.range(0, counts.size())
+                    .mapToObj(i -> counts.get(i).since(before.get(i), nanos))
+                    .toList();
         }
 
-        private void show(long length) {
-            servers.reportProgress(
-                    length, since -> runs.stream().map(run -> run.since(since)).toList());
-        }
-
-        private DrillResult result(FaultLoop faults, long end) {
+        private DrillResult result(List<ClientRecord> records, FaultLoop faults, long end) {
             List<FaultWindow> windows = faults.windows(end);
             List<NodeLane> lanes = observed.lanes(end);
             boolean replicaWasUp = lanes.stream()
@@ -130,16 +137,15 @@ public final class Drill {
             Judge.Conditions conditions =
                     new Judge.Conditions(windows, end, replicaWasUp, faults.problem(), settings.endpoint() != null);
             Function<Key, @Nullable LocalServer> owners = SlotOwners.holders(deployment, observed.count());
-            List<ClientResult> results = runs.stream()
-                    .map(run ->
-                            run.result(observed.changes(), servers.placement().snapshot(), owners, conditions))
+            List<ClientResult> results = records.stream()
+                    .map(client -> client.result(
+                            observed.changes(), servers.placement().snapshot(), owners, conditions))
                     .toList();
             return new DrillResult(settings, end, servers.description(), windows, servers.failovers(), lanes, results);
         }
 
         @Override
         public void close() {
-            runs.forEach(ClientRun::close);
             servers.close();
         }
     }

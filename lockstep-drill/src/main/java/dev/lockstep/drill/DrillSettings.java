@@ -139,6 +139,7 @@ public record DrillSettings(
     /** All faults. The two older topologies lack the one that was added for database drills, so that each seed keeps its schedule. */
     private static Set<FaultKind> usualFaults(Topology topology) {
         Set<FaultKind> kinds = FaultKind.all(topology);
+        kinds.add(FaultKind.PAUSE_APP);
         if (topology != Topology.ENDPOINT) {
             kinds.remove(FaultKind.LOSE_WRITES);
         }

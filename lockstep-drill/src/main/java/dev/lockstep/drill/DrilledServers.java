@@ -1,6 +1,7 @@
 package dev.lockstep.drill;
 
 import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalProcess;
 import dev.lockstep.local.LocalRedis;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -93,6 +94,11 @@ final class DrilledServers implements AutoCloseable {
         origin = nanoTime.getAsLong();
     }
 
+    /** The time of the first call, by the clock that all processes of this machine share. */
+    long origin() {
+        return origin;
+    }
+
     /** Nanoseconds since the first call. */
     long now() {
         return nanoTime.getAsLong() - origin;
@@ -131,7 +137,13 @@ final class DrilledServers implements AutoCloseable {
      * @param calls how many calls have been answered until now
      */
     FaultLoop faults(Schedule schedule, Set<Integer> keySlots, LongSupplier calls) {
-        FaultContext context = new FaultContext(deployment, observed, placement, keySlots, guard, this::now);
+        return faults(schedule, keySlots, calls, null);
+    }
+
+    /** @param application the process that {@link FaultKind#PAUSE_APP} freezes; null if the schedule lacks that fault */
+    FaultLoop faults(Schedule schedule, Set<Integer> keySlots, LongSupplier calls, @Nullable LocalProcess application) {
+        FaultContext context =
+                new FaultContext(deployment, observed, placement, keySlots, guard, this::now, application);
         return new FaultLoop(context, poller, schedule, calls, this::reportFault);
     }
 

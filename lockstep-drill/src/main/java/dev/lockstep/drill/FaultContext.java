@@ -1,16 +1,19 @@
 package dev.lockstep.drill;
 
 import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalProcess;
 import dev.lockstep.local.LocalServer;
 import java.util.List;
 import java.util.Set;
 import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
 
 /**
  * What a fault works with: the servers, their observed state, and the slots of the workload's keys.
  *
  * @param keySlots the slots in which the workload has keys
  * @param clock nanoseconds since the first call
+ * @param application the process of the clients; null if they run in this JVM
  */
 record FaultContext(
         LocalDeployment deployment,
@@ -18,7 +21,8 @@ record FaultContext(
         Placement placement,
         Set<Integer> keySlots,
         Guard guard,
-        LongSupplier clock) {
+        LongSupplier clock,
+        @Nullable LocalProcess application) {
 
     /** The present or last primary of a shard. */
     LocalServer primary(int shard) {

@@ -39,14 +39,16 @@ public enum FaultKind {
     LOSE_WRITES(
             "killed 300 ms after its replicas had stopped following, back after the failover", Target.PRIMARY, true),
     GUARDED_EMPTY_PRIMARY("killed and started again without its data, through the guard", Target.PRIMARY, true),
-    UNGUARDED_EMPTY_PRIMARY("killed and started again without its data, and without the guard", Target.PRIMARY, true);
+    UNGUARDED_EMPTY_PRIMARY("killed and started again without its data, and without the guard", Target.PRIMARY, true),
+    PAUSE_APP("frozen as by a garbage collection, then thawed", Target.APPLICATION, false);
 
     enum Target {
         PRIMARY,
         REPLICA,
         NEW_REPLICA,
         SENTINEL,
-        SLOTS
+        SLOTS,
+        APPLICATION
     }
 
     private final String what;
@@ -96,6 +98,7 @@ public enum FaultKind {
             case MOVE_SLOTS -> "slots moved";
             case SWALLOW_APP_PRIMARY -> "connections silent";
             case LOSE_WRITES -> "writes lost";
+            case PAUSE_APP -> "application frozen";
         };
     }
 
@@ -130,7 +133,8 @@ public enum FaultKind {
                     CUT_APP_REPLICA,
                     SWALLOW_APP_PRIMARY,
                     SLOW_APP_PRIMARY,
-                    SLOW_PRIMARY_REPLICA -> true;
+                    SLOW_PRIMARY_REPLICA,
+                    PAUSE_APP -> true;
             case EMPTY_PRIMARY,
                     UNGUARDED_EMPTY_PRIMARY,
                     KILL_REPLICA,
@@ -156,10 +160,13 @@ public enum FaultKind {
         return this == GUARDED_EMPTY_PRIMARY || this == UNGUARDED_EMPTY_PRIMARY;
     }
 
-    /** Every kind of fault that applies to this kind of deployment, except the two about the guard, which must be named. */
+    /**
+     * Every fault of this kind of deployment, except the two about the guard, which must be named. {@link #PAUSE_APP} is no fault of
+     * a deployment, and only a {@link Drill} has it.
+     */
     public static Set<FaultKind> all(DrillSettings.Topology topology) {
         Set<FaultKind> kinds = known(topology);
-        kinds.removeIf(FaultKind::isAboutGuard);
+        kinds.removeIf(kind -> kind.isAboutGuard() || kind == PAUSE_APP);
         return kinds;
     }
 

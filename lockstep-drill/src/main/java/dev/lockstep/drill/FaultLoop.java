@@ -30,6 +30,10 @@ final class FaultLoop {
             this.run = run;
             this.from = from;
         }
+
+        boolean isPause() {
+            return run.fault().kind() == FaultKind.PAUSE_APP;
+        }
     }
 
     private final FaultContext context;
@@ -41,6 +45,9 @@ final class FaultLoop {
     private final List<Running> running = new ArrayList<>();
     private final List<FaultWindow> done = new ArrayList<>();
     private long waitingSince = -1;
+
+    /** When the application was last known to be frozen. The wait for its calls counts from then at the earliest. */
+    private long lastPaused;
 
     @Nullable
     private String problem;
@@ -63,10 +70,13 @@ final class FaultLoop {
     /** Does what is due. Blocks while a server starts again, which is a fraction of a second. */
     void tick(long now) {
         beginDue(now);
+        if (running.stream().anyMatch(fault -> fault.isPause() && fault.healed < 0)) {
+            lastPaused = now;
+        }
         boolean anyHealed = false;
         for (Running fault : running) {
             long ends = fault.from + fault.run.fault().lasting().toNanos();
-            if (fault.healed < 0 && now >= ends && fault.run.mayHeal()) {
+            if (fault.healed < 0 && now >= ends && mayHeal(fault)) {
                 heal(fault, now);
             } else if (fault.healed < 0 && now > ends + PATIENCE_NANOS) {
                 giveUp("The fault \"" + text(fault) + "\" had not taken effect after "
@@ -83,12 +93,22 @@ final class FaultLoop {
         }
     }
 
+    /** The application stays frozen until a failover that is under way has happened, however slow the machine is. */
+    private boolean mayHeal(Running fault) {
+        if (!fault.isPause()) {
+            return fault.run.mayHeal();
+        }
+        return running.stream()
+                .filter(other -> other.healed < 0 && other.run.fault().kind().takesPrimary())
+                .allMatch(other -> other.run.mayHeal());
+    }
+
     /** Whether the fault is healed, and since then every node was polled and enough calls were made. */
     private boolean isHealed(Running fault, long now) {
         return fault.healed >= 0
                 && now > fault.healed + ServerPoller.SURELY_ASKED_NANOS
                 && (calls.getAsLong() - fault.callsUntilHealed >= CALLS_AFTERWARDS
-                        || now > fault.healed + LONGEST_WAIT_NANOS);
+                        || now > Math.max(fault.healed, lastPaused) + LONGEST_WAIT_NANOS);
     }
 
     private void beginDue(long now) {
@@ -96,7 +116,7 @@ final class FaultLoop {
         if (step == null || now < step.at().toNanos() || problem != null) {
             return;
         }
-        if (!canBegin(step.fault())) {
+        if (!canBegin(step.fault()) || waitsForNext(step)) {
             waitingSince = waitingSince < 0 ? now : waitingSince;
             if (now > waitingSince + PATIENCE_NANOS) {
                 giveUp("The deployment was not whole again " + EvidenceText.at(now - waitingSince) + " after "
@@ -109,6 +129,15 @@ final class FaultLoop {
         Running fault = new Running(new FaultRun(context, step.fault()), now);
         running.add(fault);
         progress.accept(text(fault));
+    }
+
+    /** A pause that is to begin just before another fault waits for as long as that fault must. */
+    private boolean waitsForNext(Schedule.Step step) {
+        return step.fault().kind() == FaultKind.PAUSE_APP
+                && due.stream()
+                        .skip(1)
+                        .limit(1)
+                        .anyMatch(next -> next.at().equals(step.at()) && !canBegin(next.fault()));
     }
 
     /**
@@ -151,7 +180,8 @@ final class FaultLoop {
 
     private void heal(Running fault, long now) {
         fault.run.heal();
-        fault.healed = Math.max(now, fault.from + 1);
+        // A checker relies on the end of a pause, and a server's restart in this tick may have delayed it.
+        fault.healed = Math.max(fault.isPause() ? context.clock().getAsLong() : now, fault.from + 1);
         fault.callsUntilHealed = calls.getAsLong();
         Throwable failure = fault.run.failure();
         if (failure != null) {

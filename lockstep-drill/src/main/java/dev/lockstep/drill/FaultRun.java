@@ -4,9 +4,11 @@ import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.Link;
 import dev.lockstep.local.LinkConnection;
 import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalProcess;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.topology.SwitchoverException;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
 import java.util.concurrent.locks.LockSupport;
@@ -56,7 +58,7 @@ final class FaultRun {
             case PRIMARY -> context.named(List.of(String.valueOf(observedShard.primary())));
             case REPLICA -> context.named(observedShard.nodes(NodeLane.State.REPLICA));
             case SENTINEL -> deployment.sentinels();
-            case NEW_REPLICA, SLOTS -> List.of();
+            case NEW_REPLICA, SLOTS, APPLICATION -> List.of();
         };
         return candidates.isEmpty()
                 ? null
@@ -78,6 +80,10 @@ final class FaultRun {
         return context.primary(shard);
     }
 
+    private LocalProcess application() {
+        return Objects.requireNonNull(context.application(), "the application has no process of its own");
+    }
+
     private void begin() {
         if (target == null) {
             if (fault.kind() == FaultKind.ADD_REPLICA) {
@@ -86,6 +92,9 @@ final class FaultRun {
                 SlotMover mover = new SlotMover(context, fault);
                 name = mover.name();
                 slowly(mover::run);
+            } else if (fault.kind() == FaultKind.PAUSE_APP) {
+                name = "the application";
+                application().pause();
             } else {
                 slowWork = CompletableFuture.failedFuture(new IllegalStateException("there was no server to do it to"));
             }
@@ -124,7 +133,7 @@ final class FaultRun {
             case LOSE_WRITES -> slowly(() -> killedAhead(target));
             case PROMOTE_REPLICA -> slowly(() -> promoted(target));
             case SWITCHOVER -> slowly(() -> switchedOver(target));
-            case ADD_REPLICA, MOVE_SLOTS -> throw new IllegalStateException(fault.kind() + " has no target");
+            case ADD_REPLICA, MOVE_SLOTS, PAUSE_APP -> throw new IllegalStateException(fault.kind() + " has no target");
         }
     }
 
@@ -197,6 +206,9 @@ final class FaultRun {
 
     void heal() {
         if (target == null) {
+            if (fault.kind() == FaultKind.PAUSE_APP) {
+                application().resume();
+            }
             return;
         }
         switch (fault.kind()) {
@@ -229,6 +241,7 @@ final class FaultRun {
                     MOVE_SLOTS -> {
                 // these faults end by themselves
             }
+            case PAUSE_APP -> throw new IllegalStateException(fault.kind() + " has no target");
         }
     }
 

@@ -32,7 +32,7 @@ public record Figures(
         long unconfirmed) {
 
     /**
-     * Times of successful calls.
+     * Times of successful calls. The time in which a fault froze the application does not count.
      *
      * @param longest the longest call, failed ones included
      * @param stall the longest time in which no call of any thread succeeded

@@ -23,6 +23,18 @@ final class History {
     private final List<PrimaryChange> changes;
     private final Map<Integer, long[]> finals;
     private final Placement placement;
+    private final ApplicationPauses pauses;
+
+    /** Of an application that was never frozen. */
+    History(
+            List<Key> keys,
+            List<RecordedCall> calls,
+            ClientReports reports,
+            List<PrimaryChange> changes,
+            Map<Integer, long[]> finals,
+            Placement placement) {
+        this(keys, calls, reports, changes, finals, placement, ApplicationPauses.NONE);
+    }
 
     /**
      * @param finals by key id what the primary of its shard held after the last call: one number for a register or a counter, every
@@ -34,7 +46,9 @@ final class History {
             ClientReports reports,
             List<PrimaryChange> changes,
             Map<Integer, long[]> finals,
-            Placement placement) {
+            Placement placement,
+            ApplicationPauses pauses) {
+        this.pauses = pauses;
         this.keys = List.copyOf(keys);
         this.calls = sorted(calls, Comparator.comparingLong(RecordedCall::invoked));
         this.placement = placement;
@@ -120,6 +134,10 @@ final class History {
 
     Map<Integer, long[]> finals() {
         return finals;
+    }
+
+    ApplicationPauses pauses() {
+        return pauses;
     }
 
     /** Where the keys were. */

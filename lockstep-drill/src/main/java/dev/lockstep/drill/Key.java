@@ -1,5 +1,7 @@
 package dev.lockstep.drill;
 
+import java.io.Serializable;
+
 /**
  * One key of the workload. Only one thread ever changes it, so what may be read from it is known at every moment.
  *
@@ -7,7 +9,7 @@ package dev.lockstep.drill;
  * @param writer the thread that changes it
  * @param slot its slot in a cluster; {@link Placement} knows which shard owned the slot when
  */
-record Key(int id, String name, Type type, int writer, int slot) {
+record Key(int id, String name, Type type, int writer, int slot) implements Serializable {
 
     enum Type {
         /** Holds {@code writer:id:sequence}; the sequence grows by one with each write. */

@@ -16,7 +16,8 @@ import java.util.List;
  */
 final class LossWindows {
     /* The old primary can acknowledge writes after the promotion, if it was frozen and thawed, or cut off from all but the client.
-     * Those writes are lost too. Its reply may still be in transit when the new primary has answered another caller. */
+     * Those writes are lost too. Its reply may still be in transit when the new primary has answered another caller. A frozen
+     * application reads no reply, so only the time in which it runs counts. */
     private static final long MARGIN_NANOS = 250_000_000;
 
     /* A failover during a slot move may undo the move, or lose keys that had just arrived. The source may return with keys that had
@@ -69,7 +70,8 @@ final class LossWindows {
                     proven = Math.min(proven, append.returned());
                 }
             }
-            windows.add(new Window(change.shard(), change.before(), from, Math.max(proven, to + MARGIN_NANOS)));
+            long delivered = history.pauses().afterRunning(to, MARGIN_NANOS);
+            windows.add(new Window(change.shard(), change.before(), from, Math.max(proven, delivered)));
         }
     }
 

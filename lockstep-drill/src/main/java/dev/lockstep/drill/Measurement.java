@@ -5,6 +5,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Predicate;
+import java.util.function.ToLongFunction;
 
 /** Figures and throughput of a history. Pure functions. */
 final class Measurement {
@@ -56,21 +57,23 @@ final class Measurement {
         List<RecordedCall> calls = history.callsByReturn().stream()
                 .filter(call -> which.test(call.op()))
                 .toList();
-        long longest = calls.stream().mapToLong(RecordedCall::nanos).max().orElse(0);
+        ApplicationPauses pauses = history.pauses();
+        ToLongFunction<RecordedCall> nanos = call -> pauses.ranBetween(call.invoked(), call.returned());
+        long longest = calls.stream().mapToLong(nanos).max().orElse(0);
         long[] took = calls.stream()
                 .filter(RecordedCall::ok)
-                .mapToLong(RecordedCall::nanos)
+                .mapToLong(nanos)
                 .sorted()
                 .toArray();
         long stall = 0;
         long last = 0;
         for (RecordedCall call : calls) {
             if (call.ok()) {
-                stall = Math.max(stall, call.returned() - last);
+                stall = Math.max(stall, pauses.ranBetween(last, call.returned()));
                 last = call.returned();
             }
         }
-        stall = Math.max(stall, lengthNanos - last);
+        stall = Math.max(stall, pauses.ranBetween(last, lengthNanos));
         return took.length == 0
                 ? new Figures.Times(0, 0, longest, stall)
                 : new Figures.Times(took[took.length / 2], took[(int) (took.length * 0.99)], longest, stall);

@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 
 /**
@@ -47,18 +48,17 @@ final class ObservedShards {
         nodeOfId.put(id, node);
     }
 
-    /**
-     * The number of the shard with this {@link dev.lockstep.topology.Shard#name}. In a cluster, that name is a prefix of the id of one
-     * of the shard's nodes. Returns -1 if no node has such an id.
-     */
+    /** As {@link NodeRoles#shardNamed}. */
     int shardNamed(String name) {
-        return count() == 1
-                ? 0
-                : nodeOfId.entrySet().stream()
-                        .filter(node -> node.getKey().startsWith(name))
-                        .mapToInt(node -> shardOf(node.getValue()))
-                        .findFirst()
-                        .orElse(-1);
+        return roles().shardNamed(name);
+    }
+
+    NodeRoles roles() {
+        return new NodeRoles(
+                count(),
+                nodeAt.keySet().stream().filter(this::isPrimary).collect(Collectors.toSet()),
+                nodeOfId.entrySet().stream()
+                        .collect(Collectors.toMap(Map.Entry::getKey, node -> shardOf(node.getValue()))));
     }
 
     /** The number of the node's shard; -1 while it is unknown. */

@@ -1,11 +1,13 @@
 package dev.lockstep.drill;
 
+import java.io.Serializable;
+
 /**
  * How one call ended, as the client reported it to the caller.
  *
  * @param failure the reason in a few words, the same for all failures of a kind; empty if the call succeeded
  */
-record Outcome(Kind kind, String failure) {
+record Outcome(Kind kind, String failure) implements Serializable {
 
     enum Kind {
         /** The call succeeded. */

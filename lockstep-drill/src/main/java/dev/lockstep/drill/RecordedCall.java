@@ -1,5 +1,7 @@
 package dev.lockstep.drill;
 
+import java.io.Serializable;
+
 /**
  * One call of the workload, from its invocation to its end. Times are nanoseconds since the drill began.
  *
@@ -8,15 +10,12 @@ package dev.lockstep.drill;
  *     exist reads as 0; {@link #FOREIGN} stands for a value that this workload cannot have written. Without meaning for
  *     a read or an increment that failed
  */
-record RecordedCall(Actor actor, Op op, int key, long value, long invoked, long returned, Outcome outcome) {
+record RecordedCall(Actor actor, Op op, int key, long value, long invoked, long returned, Outcome outcome)
+        implements Serializable {
 
     static final long FOREIGN = -1;
 
     boolean ok() {
         return outcome.ok();
-    }
-
-    long nanos() {
-        return returned - invoked;
     }
 }

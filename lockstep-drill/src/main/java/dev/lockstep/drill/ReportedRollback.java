@@ -1,8 +1,10 @@
 package dev.lockstep.drill;
 
+import java.io.Serializable;
+
 /**
  * A client's report to a session that writes which the session had seen are gone.
  *
  * @param session the session that got the report, or {@link Actor#SHARED}
  */
-record ReportedRollback(long at, int session, int shard) {}
+record ReportedRollback(long at, int session, int shard) implements Serializable {}

@@ -3,6 +3,7 @@ package dev.lockstep.drill;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Comparator;
+import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 import java.util.SplittableRandom;
@@ -22,6 +23,8 @@ record Schedule(List<Step> steps, Duration length) {
     /** One fault and the earliest time at which it begins, from the first call. */
     record Step(Duration at, Fault fault) {}
 
+    private static final long SHORTEST_PAUSE_MILLIS = 1_000;
+
     private static final List<FaultKind> COMPANIONS = List.of(
             FaultKind.SLOW_PRIMARY_REPLICA,
             FaultKind.CUT_APP_REPLICA,
@@ -30,7 +33,7 @@ record Schedule(List<Step> steps, Duration length) {
 
     /** Whether this kind may overlap any other fault, since it removes no copy of the data. */
     static boolean isCompanion(FaultKind kind) {
-        return COMPANIONS.contains(kind);
+        return COMPANIONS.contains(kind) || kind == FaultKind.PAUSE_APP;
     }
 
     Schedule {
@@ -54,6 +57,10 @@ record Schedule(List<Step> steps, Duration length) {
             all.add(new Step(step.at(), fault));
         }
         return List.copyOf(all);
+    }
+
+    boolean pausesApplication() {
+        return steps.stream().anyMatch(step -> step.fault().kind() == FaultKind.PAUSE_APP);
     }
 
     /** How many shards are drilled. */
@@ -88,11 +95,45 @@ record Schedule(List<Step> steps, Duration length) {
     }
 
     /**
-     * A different schedule for each seed.
+     * A different schedule for each seed. Pauses of the application are laid over the other faults, and have random numbers of their
+     * own, so a seed has the same faults of its servers with them and without.
      *
      * @param kinds the faults to choose from, not empty
      */
     static Schedule random(DrillSettings.Topology topology, long seed, Duration length, Set<FaultKind> kinds) {
+        Set<FaultKind> ofServers = EnumSet.copyOf(kinds);
+        if (!ofServers.remove(FaultKind.PAUSE_APP) || ofServers.isEmpty()) {
+            return drawn(topology, seed, length, kinds);
+        }
+        return drawn(topology, seed, length, ofServers).withPauses(new SplittableRandom(~seed));
+    }
+
+    /**
+     * Adds a pause to every third fault. Half of the pauses begin just before their fault, so that the application learns of it only
+     * afterwards. The others begin within a second after it, while the application is dealing with it.
+     */
+    private Schedule withPauses(SplittableRandom random) {
+        List<Step> all = new ArrayList<>();
+        int chosen = random.nextInt(3);
+        long free = 0;
+        for (int i = 0; i < steps.size(); i++) {
+            Step step = steps.get(i);
+            if (i % 3 == chosen) {
+                long at = step.at().toMillis() + (random.nextBoolean() ? 0 : 1 + random.nextInt(1_000));
+                long room = length.toMillis() - settling(FaultKind.PAUSE_APP) - at;
+                long lasting =
+                        Math.min(fault(FaultKind.PAUSE_APP, random).lasting().toMillis(), room);
+                if (at >= free && lasting >= SHORTEST_PAUSE_MILLIS) {
+                    all.add(step(at, FaultKind.PAUSE_APP, lasting, step.fault().pick()));
+                    free = at + lasting + settling(FaultKind.PAUSE_APP);
+                }
+            }
+            all.add(step); // steps of the same time keep their order
+        }
+        return new Schedule(all, length);
+    }
+
+    private static Schedule drawn(DrillSettings.Topology topology, long seed, Duration length, Set<FaultKind> kinds) {
         SplittableRandom random = new SplittableRandom(seed);
         List<FaultKind> choice = kinds.stream().sorted().toList();
         List<FaultKind> companions = COMPANIONS.stream().filter(kinds::contains).toList();
@@ -137,6 +178,8 @@ record Schedule(List<Step> steps, Duration length) {
      * writes, if that is among the kinds. 20 s have at least two faults.
      */
     static Schedule losingWrites(DrillSettings.Topology topology, long seed, Duration length, Set<FaultKind> kinds) {
+        DrillSettings.require(
+                !kinds.contains(FaultKind.PAUSE_APP), FaultKind.PAUSE_APP.id() + " needs --workload client");
         SplittableRandom random = new SplittableRandom(seed);
         List<FaultKind> choice = kinds.stream().sorted().toList();
         List<Step> steps = new ArrayList<>();
@@ -252,6 +295,7 @@ record Schedule(List<Step> steps, Duration length) {
             case PAUSE_PRIMARY -> 100L + random.nextInt(500);
             case KILL_PRIMARY, KILL_PRIMARY_AND_REPLICA, LOSE_WRITES -> 2_000L + random.nextInt(3_000);
             case FREEZE_PRIMARY, ISOLATE_PRIMARY, ISOLATE_PRIMARY_AND_REPLICA -> 3_500L + random.nextInt(3_000);
+            case PAUSE_APP -> SHORTEST_PAUSE_MILLIS + random.nextInt(7_000); // some outlast the usual timeout of a call
             default -> 1_000L + random.nextInt(3_000);
         };
         boolean slow = kind == FaultKind.SLOW_APP_PRIMARY || kind == FaultKind.SLOW_PRIMARY_REPLICA;

@@ -5,7 +5,7 @@ import java.util.List;
 
 /**
  * Checks that a switchover loses no acknowledged write, durable or not. It judges the appends that returned while the shard had no
- * other fault.
+ * other fault. A pause of the application is no fault of the shard.
  */
 final class SwitchoverChecker implements Checker {
     private final List<FaultWindow> faults;
@@ -40,11 +40,11 @@ final class SwitchoverChecker implements Checker {
         return judged == 0 ? List.of() : List.of(new Finding(Anomaly.LOST_IN_SWITCHOVER, judged, violations));
     }
 
-    /** The appends that returned during the switchover, and that certainly went to its shard. */
+    /** The appends that returned during the switchover, or would have but for a pause, and that certainly went to its shard. */
     private static List<RecordedCall> within(FaultWindow switchover, List<RecordedCall> appends, History history) {
         return appends.stream()
                 .filter(append -> append.returned() >= switchover.fromNanos()
-                        && append.returned() <= switchover.healedNanos()
+                        && (append.returned() <= switchover.healedNanos() || wasFrozenIn(switchover, append, history))
                         && history.placement()
                                 .surelyHolds(
                                         switchover.shard(),
@@ -52,6 +52,14 @@ final class SwitchoverChecker implements Checker {
                                         append.invoked(),
                                         switchover.settledNanos()))
                 .toList();
+    }
+
+    private static boolean wasFrozenIn(FaultWindow switchover, RecordedCall append, History history) {
+        return append.returned() <= switchover.settledNanos()
+                && history.pauses().windows().stream()
+                        .anyMatch(pause -> pause.fromNanos() <= switchover.healedNanos()
+                                && append.invoked() < pause.healedNanos()
+                                && append.returned() > pause.fromNanos());
     }
 
     private static Violation violation(RecordedCall append, FaultWindow switchover, Key key) {
@@ -65,6 +73,7 @@ final class SwitchoverChecker implements Checker {
     private boolean isAlone(FaultWindow switchover) {
         return faults.stream()
                 .noneMatch(other -> !other.equals(switchover)
+                        && other.kind() != FaultKind.PAUSE_APP
                         && other.shard() == switchover.shard()
                         && other.fromNanos() <= switchover.settledNanos()
                         && other.settledNanos() >= switchover.fromNanos());

@@ -3,6 +3,7 @@ package dev.lockstep.drill;
 import static dev.lockstep.drill.DrillSettings.Topology.CLUSTER;
 import static dev.lockstep.drill.DrillSettings.Topology.SENTINEL;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
 import java.time.Duration;
 import java.util.ArrayList;
@@ -10,6 +11,8 @@ import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.EnumSource;
 
 class ScheduleTest {
     private static final Set<FaultKind> ALL = FaultKind.all(SENTINEL);
@@ -160,6 +163,54 @@ class ScheduleTest {
                 .isTrue();
         assertThat(Schedule.mayOverlap(move, fault(FaultKind.KILL_PRIMARY, 1), 3))
                 .isTrue();
+    }
+
+    @ParameterizedTest
+    @EnumSource
+    void laysPausesOfTheApplicationOverTheFaultsThatASeedHasWithoutThem(DrillSettings.Topology topology) {
+        int justBeforeAFailover = 0;
+        for (long seed = 0; seed < 200; seed++) {
+            DrillSettings usual = DrillSettings.random(topology, seed);
+            Set<FaultKind> ofServers = EnumSet.copyOf(usual.faults());
+            ofServers.remove(FaultKind.PAUSE_APP);
+            List<Schedule.Step> steps = usual.schedule().steps();
+
+            assertThat(steps)
+                    .filteredOn(step -> step.fault().kind() != FaultKind.PAUSE_APP)
+                    .isEqualTo(usual.withFaults(ofServers).schedule().steps());
+            Duration thawed = Duration.ZERO;
+            for (int i = 0; i < steps.size(); i++) {
+                Schedule.Step step = steps.get(i);
+                if (step.fault().kind() == FaultKind.PAUSE_APP) {
+                    assertThat(step.at()).isGreaterThan(thawed);
+                    thawed = step.at().plus(step.fault().lasting());
+                    boolean leads =
+                            i + 1 < steps.size() && steps.get(i + 1).at().equals(step.at());
+                    justBeforeAFailover +=
+                            leads && steps.get(i + 1).fault().kind().takesPrimary() ? 1 : 0;
+                }
+            }
+            assertThat(thawed).isPositive().isLessThan(usual.duration());
+        }
+
+        assertThat(justBeforeAFailover).isGreaterThan(50);
+    }
+
+    @Test
+    void drawsPausesOfTheApplicationAloneIfNothingElseIsGiven() {
+        assertThat(Schedule.random(SENTINEL, 1, MINUTE, EnumSet.of(FaultKind.PAUSE_APP))
+                        .steps())
+                .hasSizeGreaterThan(3)
+                .allMatch(step -> step.fault().kind() == FaultKind.PAUSE_APP);
+    }
+
+    @Test
+    void keepsPausesOfTheApplicationFromTheStoryAndFromCaches() {
+        assertThat(DrillSettings.story(SENTINEL).schedule().pausesApplication()).isFalse();
+        assertThat(FaultKind.parse("all", SENTINEL)).doesNotContain(FaultKind.PAUSE_APP);
+        assertThatIllegalArgumentException()
+                .isThrownBy(() -> Schedule.losingWrites(SENTINEL, 1, MINUTE, EnumSet.of(FaultKind.PAUSE_APP)))
+                .withMessage("pause-app needs --workload client");
     }
 
     private static Fault fault(FaultKind kind, int pick) {

@@ -39,6 +39,7 @@ final class Script {
     private final Map<Promise, String> unkept = new HashMap<>();
     private Placement placement = Placement.single();
     private final List<PrimaryChange> changes = new ArrayList<>();
+    private final List<FaultWindow> pauses = new ArrayList<>();
     private final Map<Integer, long[]> finals = new HashMap<>();
 
     static long millis(long millis) {
@@ -47,6 +48,18 @@ final class Script {
 
     Script call(Actor actor, Op op, int key, long value, long from, Outcome outcome) {
         calls.add(new RecordedCall(actor, op, key, value, millis(from), millis(from + 1), outcome));
+        return this;
+    }
+
+    /** A call that succeeds, and takes its time. */
+    Script slowly(Op op, int key, long value, long from, long to) {
+        calls.add(new RecordedCall(WRITER, op, key, value, millis(from), millis(to), Outcome.OK));
+        return this;
+    }
+
+    /** The application is frozen. */
+    Script paused(long from, long to) {
+        pauses.add(new FaultWindow(FaultKind.PAUSE_APP, "the application", 0, millis(from), millis(to), millis(to)));
         return this;
     }
 
@@ -135,7 +148,13 @@ final class Script {
 
     History history() {
         return new History(
-                KEYS, calls, new ClientReports(told, lost, emptied, true, unkept), changes, finals, placement);
+                KEYS,
+                calls,
+                new ClientReports(told, lost, emptied, true, unkept),
+                changes,
+                finals,
+                placement,
+                new ApplicationPauses(pauses));
     }
 
     /** The anomalies that a checker finds, one per violation. */
