@@ -214,7 +214,11 @@ final class DrillOptions {
                 .withServerBin(serverBin)
                 .withDatabase(database());
         settings = duration == null ? settings : settings.withDuration(duration);
-        return faults == null ? settings : settings.withFaults(FaultKind.parse(faults, what));
+        settings = faults == null ? settings : settings.withFaults(FaultKind.parse(faults, what));
+        if (settings.faults().contains(FaultKind.PAUSE_APP)) {
+            throw new IllegalArgumentException(FaultKind.PAUSE_APP.id() + " needs --workload client");
+        }
+        return settings;
     }
 
     private DatabaseSetup database() {

@@ -4,6 +4,7 @@ import static dev.lockstep.drill.Verdict.Kind.INVALID;
 import static dev.lockstep.drill.Verdict.Kind.UNKNOWN;
 import static dev.lockstep.drill.Verdict.Kind.VALID;
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatIllegalArgumentException;
 
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -56,6 +57,9 @@ class DrillCommandTest {
     void allFaultsOfTheClientIncludeThePauseOfItsApplication() {
         assertThat(command("--faults all")).contains(",pause-app");
         assertThat(command("--workload database --faults all")).doesNotContain("pause-app");
+        assertThatIllegalArgumentException()
+                .isThrownBy(() -> command("--workload database --faults pause-app"))
+                .withMessage("pause-app needs --workload client");
     }
 
     @Test
