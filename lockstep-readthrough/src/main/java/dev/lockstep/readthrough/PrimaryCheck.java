@@ -116,6 +116,12 @@ public final class PrimaryCheck {
         return begun;
     }
 
+    /** Whether a proxy was seen to send reads to replicas, so that only {@linkplain #prepare prepared} statements reach the primary. */
+    public boolean isBehindProxy() {
+        DatabasePrimary primary = checks.known();
+        return primary != null && primary.isSplit();
+    }
+
     /**
      * Prepares a connection for a statement of the load. Behind a proxy that sends reads to replicas, this begins a transaction that
      * keeps the statement at the primary. The caller has to end that transaction.
@@ -163,6 +169,7 @@ public final class PrimaryCheck {
                 note(origin);
                 // A successor may have answered before its promotion.
                 unsure |= unproven && origin.kind() == Origin.Kind.SUCCESSOR;
+                unsure |= !older && primary.isSplit(); // the proxy may have sent the load elsewhere than the question
                 if (origin.kind() != Origin.Kind.PRIMARY || primary.isSplit()) {
                     checks.asked.computeIfPresent(connection.unwrap(Connection.class), (any, last) -> last.outdated());
                     return false;
@@ -179,7 +186,7 @@ public final class PrimaryCheck {
     public boolean isKnownAtPrimary(Connection connection) {
         try {
             Asked last = checks.asked.get(connection.unwrap(Connection.class));
-            return last != null && last.wasPrimary() && last.holds(checks.primary(connection));
+            return !isBehindProxy() && last != null && last.wasPrimary() && last.holds(checks.primary(connection));
         } catch (SQLException e) {
             return false;
         }
@@ -195,7 +202,7 @@ public final class PrimaryCheck {
     public Outcome outcome() {
         Origin origin = stray;
         DatabasePrimary primary = checks.known();
-        boolean wasSplitUnseen = unpinned && primary != null && primary.isSplit();
+        boolean wasSplitUnseen = unpinned && isBehindProxy();
         if (unsure || wasSplitUnseen || (unproven && changes != checks.changesOfPrimary())) {
             return Outcome.UNSURE;
         }

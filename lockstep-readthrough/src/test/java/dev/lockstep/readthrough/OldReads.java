@@ -309,7 +309,7 @@ public abstract class OldReads {
     }
 
     @Test
-    void aWriterWaitsForTheLeaseThatAResetDrops() throws Exception {
+    void aWriterWaitsForTheLeaseThatARenewalDrops() throws Exception {
         String url = withProducts(TestDatabase.emptyOnServer());
         LocalDeployment redis = add(LocalRedis.standalone().links(true).start());
         Link link = redis.clientLink(redis.primary());
@@ -327,7 +327,7 @@ public abstract class OldReads {
         CountDownLatch relies = new CountDownLatch(1);
         CountDownLatch renews = new CountDownLatch(1);
         writersPool.hook = (address, sql, answered) -> {
-            if (sql.startsWith(READS_GATE)
+            if (sql.contains("lockstep_gate")
                     && answered
                     && Thread.currentThread().getName().equals("writer")) {
                 relies.countDown();
@@ -344,10 +344,18 @@ public abstract class OldReads {
         });
         new Thread(afterCommit, "writer").start();
         assertThat(relies.await(1, TimeUnit.MINUTES)).isTrue();
-        TestDatabase.runAt(url, "update lockstep_gate set state = '', version = version + 1");
+        // As another process renews the gate: with a new number, and without leases.
+        TestDatabase.runAt(
+                url,
+                "update lockstep_gate set version = version + 1, state = concat('0:renewed', substring(state, 3, position(' ' in state) - 3),"
+                        + " substring(state, position(' near9998' in state)))");
         assertThat(renews.await(1, TimeUnit.MINUTES)).isTrue();
-        readersWay.forEach(
-                LinkConnection::holdReplies); // the invalidation comes late, which the lease is there to cover
+        long hits = reader.cache().stats().nearHits();
+        for (int i = 0; i < 100 && reader.cache().stats().nearHits() == hits; i++) {
+            reader.peek(1); // a lease is renewed only while it is used
+        }
+        // The invalidation comes late, which the lease is there to cover.
+        readersWay.forEach(LinkConnection::holdReplies);
         writersWay.forEach(LinkConnection::release);
 
         // A machine that is too slow for all this within a second lets the writer wait for the gate.

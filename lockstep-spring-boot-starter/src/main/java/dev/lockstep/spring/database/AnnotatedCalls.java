@@ -135,8 +135,13 @@ final class AnnotatedCalls implements SmartInstantiationAwareBeanPostProcessor {
     /** Runs around Spring's cache interceptor. */
     private @Nullable Object call(MethodInvocation method) throws Throwable {
         Class<?> type = typeOf(method);
-        CachedCall call =
-                CachedCall.begin(!putting.matches(method.getMethod(), type), isApart(method.getMethod(), type));
+        int propagation = propagationWithinCallers(method.getMethod(), type);
+        CachedCall call = CachedCall.begin(
+                !putting.matches(method.getMethod(), type),
+                propagation == TransactionDefinition.PROPAGATION_REQUIRES_NEW);
+        if (propagation == TransactionDefinition.PROPAGATION_NOT_SUPPORTED) {
+            call.commitsByItself();
+        }
         try {
             return method.proceed();
         } finally {
@@ -177,13 +182,11 @@ final class AnnotatedCalls implements SmartInstantiationAwareBeanPostProcessor {
         return source == null ? null : source.getTransactionAttribute(method, type);
     }
 
-    /** Whether the method suspends the current transaction, so that it does not matter what that one has done. */
-    private boolean isApart(Method method, Class<?> type) {
-        if (!TransactionSynchronizationManager.isActualTransactionActive()) {
-            return false;
-        }
-        TransactionAttribute wanted = transactionOf(method, type);
-        return wanted != null && wanted.getPropagationBehavior() == TransactionDefinition.PROPAGATION_REQUIRES_NEW;
+    /** How the method treats the current transaction. Without one, or without an annotation, it suspends none. */
+    private int propagationWithinCallers(Method method, Class<?> type) {
+        TransactionAttribute wanted =
+                TransactionSynchronizationManager.isActualTransactionActive() ? transactionOf(method, type) : null;
+        return wanted == null ? TransactionDefinition.PROPAGATION_SUPPORTS : wanted.getPropagationBehavior();
     }
 
     /** Runs inside Spring's cache interceptor, around the method itself. */

@@ -23,7 +23,9 @@ final class CachedCall {
     private final boolean onlyReads;
     private final boolean apart;
     private final List<PendingLoad> loads = new ArrayList<>(1);
+    private final List<Runnable> lastSteps = new ArrayList<>(0);
     private boolean running;
+    private boolean hasRun;
     private boolean committed;
     private boolean rolledBack;
     private volatile boolean elsewhere;
@@ -60,6 +62,27 @@ final class CachedCall {
             CURRENT.remove();
         }
         release();
+        lastSteps.forEach(Runnable::run);
+    }
+
+    /** Has something done when the call ends on the calling thread. It must not throw. */
+    void atEnd(Runnable step) {
+        lastSteps.add(step);
+    }
+
+    /** Whether the method's own code has ended. */
+    boolean hasRun() {
+        return hasRun;
+    }
+
+    /** Whether the method has committed something by itself, whatever becomes of its caller's transaction. */
+    boolean hasCommitted() {
+        return committed;
+    }
+
+    /** Records that the method runs outside of its caller's transaction, so that each statement commits. */
+    void commitsByItself() {
+        committed = true;
     }
 
     /** The call for which caches are asked now; null if the application uses a cache directly. */
@@ -91,6 +114,7 @@ final class CachedCall {
                 throw e;
             } finally {
                 call.running = false;
+                call.hasRun = true;
             }
             if (!call.needsAnotherRun(false)) {
                 return result;

@@ -11,6 +11,8 @@ import org.aopalliance.intercept.MethodInterceptor;
 import org.aopalliance.intercept.MethodInvocation;
 import org.apache.commons.logging.LogFactory;
 import org.apache.ibatis.mapping.Environment;
+import org.apache.ibatis.session.Configuration;
+import org.apache.ibatis.session.SqlSession;
 import org.apache.ibatis.session.defaults.DefaultSqlSessionFactory;
 import org.jspecify.annotations.Nullable;
 import org.springframework.aop.framework.AopProxyUtils;
@@ -216,15 +218,16 @@ final class ConnectionWatch implements BeanPostProcessor {
     private static final class MyBatis {
 
         static void watch(Object bean, ConnectionWatch watch) {
+            Configuration settings = null;
             if (bean instanceof DefaultSqlSessionFactory sessions) {
-                Environment usual = sessions.getConfiguration().getEnvironment();
-                if (usual != null) {
-                    sessions.getConfiguration()
-                            .setEnvironment(new Environment(
-                                    usual.getId(),
-                                    usual.getTransactionFactory(),
-                                    watch.watched(usual.getDataSource())));
-                }
+                settings = sessions.getConfiguration();
+            } else if (bean instanceof SqlSession template && !AopUtils.isAopProxy(bean)) {
+                settings = template.getConfiguration(); // its factory may be no bean
+            }
+            Environment usual = settings == null ? null : settings.getEnvironment();
+            if (settings != null && usual != null) {
+                settings.setEnvironment(new Environment(
+                        usual.getId(), usual.getTransactionFactory(), watch.watched(usual.getDataSource())));
             }
         }
     }

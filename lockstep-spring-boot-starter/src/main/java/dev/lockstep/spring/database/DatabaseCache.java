@@ -270,6 +270,10 @@ final class DatabaseCache implements Cache {
     /** @param key null if it is the whole cache */
     private void change(@Nullable Object key) {
         TransactionChanges changes = TransactionChanges.findOrBegin();
+        CachedCall call = CachedCall.current();
+        if (call != null && !call.isElsewhere()) {
+            repeatIfTooEarlyOrLate(call, key, changes != null);
+        }
         if (changes != null) {
             try {
                 changes.add(this, key);
@@ -287,6 +291,25 @@ final class DatabaseCache implements Cache {
                 }
             });
         }
+    }
+
+    /**
+     * Evicts once more at the end of a method whose changes this eviction does not follow. With {@code beforeInvocation} it comes before
+     * them. And with soon-equal it belongs to the caller's transaction, though the method may commit one of its own.
+     */
+    private void repeatIfTooEarlyOrLate(CachedCall call, @Nullable Object key, boolean inTransaction) {
+        if (inTransaction ? level() != LockstepDatabaseProperties.Level.SOON_EQUAL : call.hasRun()) {
+            return;
+        }
+        call.atEnd(() -> {
+            try {
+                if ((!inTransaction || call.hasCommitted()) && opening.find() != null) {
+                    changed(key);
+                }
+            } catch (RuntimeException e) {
+                log.error("An entry of the cache {} was not removed, and may be old until it expires", name, e);
+            }
+        });
     }
 
     private void changed(@Nullable Object key) {

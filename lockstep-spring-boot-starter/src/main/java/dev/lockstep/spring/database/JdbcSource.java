@@ -128,7 +128,7 @@ final class JdbcSource implements ValueSource {
 
     /**
      * Takes connections until one leads to the right server. Watches it only during a load, since a pool knows its connections by their
-     * class and identity.
+     * class and identity. Behind a proxy it watches all, since a later load may use them.
      */
     Connection handOut(Pool pool) throws Throwable {
         PrimaryCheck check = check();
@@ -139,7 +139,7 @@ final class JdbcSource implements ValueSource {
                 return WatchedConnection.of(connection, this);
             }
             if (!mayAsk() || !check.discards(connection)) {
-                if (CachedCall.isLoading()) {
+                if (CachedCall.isLoading() || check.isBehindProxy()) {
                     return WatchedConnection.of(connection, this);
                 }
                 stillOpen().add(connection);

@@ -88,11 +88,14 @@ final class LoadConnections {
      * @throws DataAccessResourceFailureException if its answer may be old, and no better one can be had
      */
     boolean needAnotherRun(boolean failed) {
-        if (!strict) {
-            return false;
-        }
         PrimaryCheck.Outcome outcome = check.outcome();
         boolean unsure = outcome == PrimaryCheck.Outcome.UNSURE;
+        if (!strict) {
+            if (!unsure && outcome != PrimaryCheck.Outcome.PRIMARY) {
+                cache.values().answeredByReplica();
+            }
+            return false;
+        }
         if ((discarded || (unsure && !failed && !wasUnsure)) && canRunAgain()) {
             wasUnsure |= !discarded;
             return true;

@@ -187,7 +187,7 @@ class ReplicaLoadsIT {
                 reader.keeps(id);
             }
             // These methods insist on the replica.
-            assertThat(replicaAnswers(shop, "mybatis")).isEqualTo(level.equals("never-older") ? 3 : 0);
+            assertThat(replicaAnswers(shop, "mybatis")).isEqualTo(3);
         }
     }
 
@@ -265,6 +265,11 @@ class ReplicaLoadsIT {
                 reader.keeps(id);
                 assertThat(replicaAnswers(shop, reader.cache().getName())).isZero();
             }
+            shop.getBean(JdbcTemplate.class).update("update product set price = 1 where id = 50");
+            JpaCacheIT.request(shop, () -> {
+                shop.getBean(EntityManager.class).createNativeQuery("select 1").getSingleResult();
+                assertThat(shop.getBean(JpaCacheIT.Products.class).price(50)).isEqualTo(1);
+            });
         }
     }
 }

@@ -211,6 +211,18 @@ class SettingsIT {
                 assertThat(prices.of(1)).isEqualTo(12);
             });
             assertThat(prices.of(1)).isEqualTo(12);
+
+            prices.changeEarly(
+                    1, 13, () -> CompletableFuture.runAsync(() -> prices.of(1)).join());
+            assertThat(prices.of(1)).isEqualTo(13);
+            assertThat(prices.of(2)).isEqualTo(20);
+            new TransactionTemplate(shop.getBean(PlatformTransactionManager.class)).executeWithoutResult(status -> {
+                prices.changeApart(1, 14);
+                prices.changeOutside(2, 21);
+                status.setRollbackOnly();
+            });
+            assertThat(prices.of(1)).isEqualTo(14);
+            assertThat(prices.of(2)).isEqualTo(21);
         }
     }
 

@@ -247,6 +247,25 @@ class Shop {
             set(id, price);
         }
 
+        @CacheEvict(cacheNames = "prices", key = "#id", beforeInvocation = true)
+        @Transactional
+        public void changeEarly(int id, int price, Runnable more) {
+            set(id, price);
+            more.run();
+        }
+
+        @CacheEvict(cacheNames = "prices", key = "#id")
+        @Transactional(propagation = Propagation.REQUIRES_NEW)
+        public void changeApart(int id, int price) {
+            set(id, price);
+        }
+
+        @CacheEvict(cacheNames = "prices", key = "#id")
+        @Transactional(propagation = Propagation.NOT_SUPPORTED)
+        public void changeOutside(int id, int price) {
+            set(id, price);
+        }
+
         @CacheEvict("prices")
         public void forget(int id) {}
 
