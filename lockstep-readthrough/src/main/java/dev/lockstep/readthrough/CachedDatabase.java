@@ -176,21 +176,20 @@ public final class CachedDatabase implements AutoCloseable {
      * @param older whether its transaction began before the lookup
      */
     public boolean mayKeepWhatWasReadBy(Connection connection, boolean older) {
-        return checkConnections().mayKeep(connection, older);
-    }
-
-    /** Begins a check that looks only for former primaries: for a load that may use a replica, or for other work. */
-    public PrimaryCheck checkConnections() {
-        return new PrimaryCheck(checks, PrimarySearch.Goal.NO_FORMER_PRIMARY);
+        return checkConnections(true).mayKeep(connection, older);
     }
 
     /**
-     * Begins the check of a load that needs the primary. If this process has just lost its own connection to the database, this waits up
-     * to a second for a new one.
+     * Begins a check of the connections that one load, or any other work of the application, takes.
+     *
+     * @param mayWantReplica whether to end only connections to former primaries. That is all it does while no cache is never older
      */
-    public PrimaryCheck checkLoad() {
-        checks.awaitPrimary();
-        return new PrimaryCheck(checks, PrimarySearch.Goal.NO_UNWANTED_REPLICA);
+    public PrimaryCheck checkConnections(boolean mayWantReplica) {
+        return new PrimaryCheck(
+                checks,
+                mayWantReplica || !checks.hasGate()
+                        ? PrimarySearch.Goal.NO_FORMER_PRIMARY
+                        : PrimarySearch.Goal.NO_UNWANTED_REPLICA);
     }
 
     /**

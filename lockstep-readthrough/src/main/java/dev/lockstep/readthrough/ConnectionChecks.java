@@ -18,14 +18,18 @@ final class ConnectionChecks {
      *
      * @param changes those of the primary until then
      */
-    record Asked(DatabasePrimary by, long changes, boolean wasPrimary) {
+    record Asked(DatabasePrimary by, long changes, Origin origin) {
+
+        boolean wasPrimary() {
+            return origin.isNewest();
+        }
 
         boolean holds(DatabasePrimary primary) {
             return primary == by && primary.known.isCurrent() && primary.known.changes() == changes;
         }
 
         Asked outdated() {
-            return new Asked(by, -1, wasPrimary);
+            return new Asked(by, -1, origin);
         }
     }
 
@@ -45,6 +49,10 @@ final class ConnectionChecks {
     ConnectionChecks(Supplier<@Nullable DatabasePrimary> ofGate, LongSupplier clock) {
         this.ofGate = ofGate;
         this.clock = clock;
+    }
+
+    boolean hasGate() {
+        return ofGate.get() != null;
     }
 
     /** Waits a moment if this process has to find out again which server is the primary. Call it before taking a connection. */

@@ -55,6 +55,11 @@ public final class PrimaryCheck {
         changes = checks.changesOfPrimary();
     }
 
+    /** Waits up to a second if this process has just lost its own connection to the database. Call this before a load that needs the primary. */
+    public void awaitPrimary() {
+        checks.awaitPrimary();
+    }
+
     /** Forgets who has answered so far, before the load runs again. */
     public void restart() {
         changes = checks.changesOfPrimary();
@@ -77,7 +82,7 @@ public final class PrimaryCheck {
             DatabasePrimary primary = checks.primary(connection);
             Connection physical = connection.unwrap(Connection.class);
             Asked last = checks.asked.get(physical);
-            if (primary.isSplit() || (last != null && last.holds(primary) && (last.wasPrimary() || isLenient()))) {
+            if (primary.isSplit() || (last != null && last.holds(primary) && isSettled(last.origin(), primary))) {
                 return false;
             }
             long known = primary.known.changes();
@@ -93,7 +98,7 @@ public final class PrimaryCheck {
                 return true;
             }
             before.put(physical, origin);
-            checks.asked.put(physical, new Asked(primary, known, origin.isNewest()));
+            checks.asked.put(physical, new Asked(primary, known, origin));
             if (!connection.getAutoCommit()) {
                 connection.rollback();
             }
@@ -101,6 +106,12 @@ public final class PrimaryCheck {
             // It is broken, and its user will be told.
         }
         return false;
+    }
+
+    private boolean isSettled(Origin origin, DatabasePrimary primary) {
+        return origin.isNewest()
+                || primary.failedSearches.isWanted(origin.server())
+                || (isLenient() && origin.kind() != Origin.Kind.FORMER);
     }
 
     private boolean isLenient() {

@@ -37,9 +37,7 @@ final class PrimarySearch {
             this.primary = primary;
         }
 
-        private void add(String server) {
-            long changes = primary.changes();
-            boolean wanted = primary.isThere();
+        private void add(String server, long changes, boolean wanted) {
             long now = primary.clock.getAsLong();
             failures.merge(
                     server,
@@ -63,13 +61,18 @@ final class PrimarySearch {
 
     private final Failures failures;
     private final Goal goal;
-    private final NewConnections ended;
+    private NewConnections ended;
+
+    /** Those of the primary, when the count of {@link #ended} began. */
+    private long changes;
+
     private boolean failed;
 
     PrimarySearch(Failures failures, Goal goal) {
         this.failures = failures;
         this.goal = goal;
         ended = new NewConnections(failures.primary.database);
+        changes = failures.primary.changes();
     }
 
     /** Ends the connection if another one may do better, and returns whether it did. */
@@ -86,9 +89,15 @@ final class PrimarySearch {
             return false;
         }
         if (ended.allLeadTo(origin.server(), connection)) {
-            failed = true;
-            failures.add(origin.server());
-            return false;
+            boolean wanted = failures.primary.isThere();
+            if (changes == failures.primary.changes()) {
+                failed = true;
+                failures.add(origin.server(), changes, wanted);
+                return false;
+            }
+            // The address may have moved after those connections were opened.
+            ended = new NewConnections(failures.primary.database);
+            changes = failures.primary.changes();
         }
         Sql.discard(connection);
         return true;

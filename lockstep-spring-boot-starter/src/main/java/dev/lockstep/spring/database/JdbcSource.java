@@ -48,7 +48,9 @@ final class JdbcSource implements ValueSource {
         this.caches = caches;
         known = isKnown(source);
         try (Connection any = source.getConnection()) {
-            routed = ROUTED.matcher(String.valueOf(any.getMetaData().getURL())).find();
+            routed = isRouter(source)
+                    || ROUTED.matcher(String.valueOf(any.getMetaData().getURL()))
+                            .find();
             isolation = any.getTransactionIsolation();
             inAutocommit = any.getAutoCommit();
         }
@@ -180,7 +182,7 @@ final class JdbcSource implements ValueSource {
                 return load.check;
             }
         }
-        return loads.isEmpty() ? caches.checkConnections() : loads.get(0).check;
+        return loads.isEmpty() ? caches.checkConnections(routed) : loads.get(0).check;
     }
 
     private static boolean isProxyOfSpring(Connection connection) {
@@ -218,9 +220,12 @@ final class JdbcSource implements ValueSource {
 
     @Override
     public boolean hasOtherServers() {
+        return routed;
+    }
+
+    private static boolean isRouter(DataSource source) {
         try {
-            return routed
-                    || source.isWrapperFor(AbstractRoutingDataSource.class)
+            return source.isWrapperFor(AbstractRoutingDataSource.class)
                     || (source.isWrapperFor(LazyConnectionDataSourceProxy.class)
                             && readsElsewhere(source.unwrap(LazyConnectionDataSourceProxy.class)));
         } catch (SQLException e) {

@@ -42,9 +42,10 @@ final class LoadConnections {
         strict = cache.isNeverOlder();
         routed = source.hasOtherServers();
         inCallersTransaction = !apart && TransactionSynchronizationManager.isActualTransactionActive();
-        check = strict && !routed
-                ? source.caches().checkLoad()
-                : source.caches().checkConnections();
+        check = source.caches().checkConnections(routed || !strict);
+        if (strict) {
+            check.awaitPrimary();
+        }
     }
 
     /** Call this before each statement. */

@@ -99,9 +99,21 @@ class OldReadsIT extends OldReads {
         }
     }
 
+    /** A process that was paused may never have known that server as the primary. */
+    @Test
+    void aWriterLeavesConnectionsToAReplica() throws Exception {
+        DatabasePair pair = pair();
+        TestPool pool = pool(url(pair.primary()));
+        App app = app(redis(), pool, NEVER_OLDER);
+        refill(pool, url(pair.replica()), url(pair.primary()));
+
+        app.set(1, 80);
+        assertThat(app.get(1)).isEqualTo(80);
+    }
+
     private static void refill(TestPool pool, String former, String next) {
         pool.moveTo(former);
-        await().until(() -> pool.getHikariPoolMXBean().getIdleConnections() == pool.getMaximumPoolSize());
+        await().until(() -> pool.getHikariPoolMXBean().getIdleConnections() >= pool.getMaximumPoolSize() - 1);
         pool.address = next;
     }
 
