@@ -155,9 +155,14 @@ public final class DatabasePair implements AutoCloseable {
         next.catchUp(old);
         strike.accept(() -> {
             old.handOver(next);
+            if (old.isMysql()) {
+                old.follow(next); // from now on, since open connections may commit there as soon as it is promoted
+            }
             next.takeOver();
             Runnable turn = () -> {
-                old.follow(next);
+                if (!old.isMysql()) {
+                    old.follow(next);
+                }
                 old.lag(LAG);
                 replica = old;
                 primary = next;

@@ -2,17 +2,24 @@ package dev.lockstep.localdatabase;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assumptions.assumeThat;
+import static org.awaitility.Awaitility.await;
 
 import java.nio.file.Path;
 import java.sql.Connection;
 import java.sql.DriverManager;
 import java.sql.SQLException;
+import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.CompletableFuture;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.parallel.Execution;
+import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** On PostgreSQL, or on what {@code -Dlockstep.database-bin} or {@code -Dlockstep.pgpool-bin} names. */
 @Tag("long")
+@Execution(ExecutionMode.SAME_THREAD) // a test looks at all child processes
 class DatabasePairIT {
 
     private static final String PROGRAM = System.getProperty("lockstep.database-bin", "");
@@ -54,6 +61,25 @@ class DatabasePairIT {
         }
         assertThat(folder).doesNotExist();
         assertThat(ProcessHandle.current().descendants()).isEmpty();
+    }
+
+    @Test
+    void theFormerPrimaryGetsTheVeryFirstCommitOfTheNext() throws SQLException {
+        assumeThat(PROGRAM).as("MariaDB or MySQL").isNotEmpty();
+        try (DatabasePair pair = start();
+                Connection early =
+                        DriverManager.getConnection(pair.replica().url(DatabasePair.DATABASE, DatabasePair.USER))) {
+            pair.run("create table item (id int primary key)");
+            CompletableFuture<Void> switchover = CompletableFuture.runAsync(pair::switchOver);
+            await().pollInSameThread()
+                    .pollInterval(Duration.ofMillis(1))
+                    .atMost(Duration.ofMinutes(1))
+                    .ignoreException(SQLException.class)
+                    .until(() -> early.createStatement().executeUpdate("insert into item values (1)") == 1);
+            switchover.join();
+            pair.awaitReplica();
+            assertThat(count(pair.replica())).isOne();
+        }
     }
 
     private static int count(LocalDatabase server) {
