@@ -110,6 +110,27 @@ enum Database {
         };
     }
 
+    /**
+     * As {@link #onlyReads}, and also true on a PostgreSQL that was closed to writes without a restart, as for a switchover. What a
+     * session or a role has chosen for itself does not count.
+     */
+    String refusesWrites() {
+        return this != POSTGRESQL
+                ? onlyReads()
+                : "(" + onlyReads() + " or case when " + mayRefuseWrites()
+                        + " then exists (select 1 from pg_settings where name ="
+                        + " 'default_transaction_read_only' and source in ('configuration file', 'command line', 'database'))"
+                        + " else false end)";
+    }
+
+    /**
+     * An expression in SQL that is true if a server that took writes may refuse them now. It looks like a plain read to a proxy.
+     * PostgreSQL becomes a replica only by a new start, which {@link #server} shows.
+     */
+    String mayRefuseWrites() {
+        return this == POSTGRESQL ? "current_setting('default_transaction_read_only') = 'on'" : onlyReads();
+    }
+
     boolean isMysql() {
         return this == MYSQL || this == MARIADB;
     }

@@ -13,6 +13,7 @@ public final class DatabaseException extends SQLException {
         TABLE_MISSING,
         RIGHT_MISSING,
         REPLICA,
+        TABLE_LOCKED,
         OTHER
     }
 

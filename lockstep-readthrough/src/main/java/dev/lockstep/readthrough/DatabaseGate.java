@@ -37,6 +37,9 @@ final class DatabaseGate implements Gate, AutoCloseable {
     private static final long LONGEST_CHANGE = TimeUnit.SECONDS.toNanos(3);
     private static final long BUSY = TimeUnit.MILLISECONDS.toNanos(20);
 
+    /** MySQL takes a second to say that the table of locks is locked, and nobody reads the gate meanwhile. */
+    private static final long LOCKED_PAUSE = TimeUnit.SECONDS.toNanos(5);
+
     private final Supplier<Topology> redis;
     private final LongSupplier clock;
     private final Supplier<String> numbers;
@@ -69,6 +72,7 @@ final class DatabaseGate implements Gate, AutoCloseable {
     private volatile boolean answers = true;
 
     private volatile long busyUntil;
+    private volatile long lockedUntil;
     private volatile boolean closed;
 
     /**
@@ -86,6 +90,7 @@ final class DatabaseGate implements Gate, AutoCloseable {
         leases = new Leases(numbers);
         connection = new OwnConnection(own);
         busyUntil = clock.getAsLong();
+        lockedUntil = busyUntil;
         try {
             connection.open();
             database = connection.use(Database::of);
@@ -270,7 +275,19 @@ final class DatabaseGate implements Gate, AutoCloseable {
     private BitSet ask(List<BitSet> wanted) throws SQLException {
         BitSet all = new BitSet(Locks.COUNT);
         wanted.forEach(all::or);
-        return connection.use(own -> locks.free(own, all));
+        if (clock.getAsLong() - lockedUntil < 0) {
+            return new BitSet();
+        }
+        try {
+            return connection.use(own -> locks.free(own, all));
+        } catch (DatabaseException e) {
+            if (e.reason() != DatabaseException.Reason.TABLE_LOCKED) {
+                throw e;
+            }
+            lockedUntil = clock.getAsLong() + LOCKED_PAUSE;
+            warnings.once("Values are not cached for now. {}", e.getMessage());
+            return new BitSet();
+        }
     }
 
     /** Closes the gate for writers who cannot reach the primaries of these slots. */

@@ -33,9 +33,8 @@ final class DatabasePrimary {
         this.known = known;
         failedSearches = new PrimarySearch.Failures(known);
         Database database = known.database;
-        asWrite = "select " + database.server() + ", " + database.onlyReads();
-        // PostgreSQL becomes a replica only by a new start, which the first column shows.
-        asRead = database == Database.POSTGRESQL ? "select " + database.server() + ", false" : asWrite;
+        asWrite = "select " + database.server() + ", " + database.refusesWrites();
+        asRead = "select " + database.server() + ", " + database.mayRefuseWrites();
     }
 
     /** Looks for a proxy that chooses a server for each statement, before a load can pass its check by luck. */

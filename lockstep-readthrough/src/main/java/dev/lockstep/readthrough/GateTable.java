@@ -52,7 +52,7 @@ final class GateTable {
             case MYSQL, MARIADB -> "utc_timestamp(6)"; // whatever the connection's time zone is
             case H2 -> "current_timestamp";
         };
-        String columns = "select version, state, " + database.onlyReads() + ", " + database.server() + ", "
+        String columns = "select version, state, " + database.refusesWrites() + ", " + database.server() + ", "
                 + (database.isMysql() ? "@@pseudo_thread_id, " : "0, ");
         String from = " from lockstep_gate where id = 1";
         read = columns + "true" + from;

@@ -34,6 +34,8 @@ final class Locks {
     /** Sets our advisory locks apart from the application's own, in PostgreSQL: the letters LOCK. */
     private static final int FAMILY = 0x4C4F434B;
 
+    private static final int LOCK_WAIT_TIMEOUT = 1205;
+
     /**
      * What a writer learns with its locks.
      *
@@ -65,11 +67,13 @@ final class Locks {
                 "select id, " + onlyReads + " from unnest(cast(? as int[])) id where case"
                         + " when pg_try_advisory_lock(" + FAMILY + ", id) then pg_advisory_unlock(" + FAMILY + ", id)"
                         + " else false end";
-            case MYSQL -> "select id, " + onlyReads + " from " + table + " where id in (:ids) for update skip locked";
+            case MYSQL ->
+                "select /*+ set_var(lock_wait_timeout = 1) */ id, " + onlyReads + " from " + table
+                        + " where id in (:ids) for update skip locked";
             // Skipping is a short wait there. A writer could deadlock with a reader that holds one lock
             // meanwhile, and would fail. So each is released before the next. Mode ORACLE has loops of its own.
             case MARIADB ->
-                "set statement sql_mode = '' for execute immediate '"
+                "set statement sql_mode = '', lock_wait_timeout = 0 for execute immediate '"
                         + ("begin not atomic for one in (select id from " + table + " where id in (:ids)) do"
                                         + " select id, " + onlyReads
                                         + " from " + table + " where id = one.id for update skip locked; end for; end")
@@ -163,6 +167,12 @@ final class Locks {
                 return answer(statement);
             }
         } catch (SQLException e) {
+            if (database.isMysql() && e.getErrorCode() == LOCK_WAIT_TIMEOUT) {
+                throw new DatabaseException(
+                        Reason.TABLE_LOCKED,
+                        "The table lockstep_lock is locked as a whole, for example by a backup.",
+                        e);
+            }
             throw SqlErrors.explained(database, e);
         }
     }
@@ -207,6 +217,9 @@ final class Locks {
         try {
             free(own, BitSet.valueOf(new long[] {1}));
         } catch (SQLException e) {
+            if (e instanceof DatabaseException known && known.reason() == Reason.TABLE_LOCKED) {
+                return;
+            }
             String state = e.getSQLState();
             // An error without an SQL state comes from the pool, such as a filter that rejects the statement.
             if (e instanceof DatabaseException || (state != null && !state.startsWith("42"))) {

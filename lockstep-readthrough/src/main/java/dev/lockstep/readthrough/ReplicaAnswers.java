@@ -90,7 +90,7 @@ final class ReplicaAnswers {
                     "The connections of the cache " + cache + " lead to a replica or a former primary ("
                             + origin.server()
                             + "), which may have old values. Expected the primary. During a switchover, try again. Otherwise let"
-                            + " the DataSource lead to the primary, or accept old values by CacheSpec.replicas(true).");
+                            + " the DataSource lead to a server that takes writes, or accept old values by CacheSpec.replicas(true).");
         }
         if (isAllowed) {
             count.increment();

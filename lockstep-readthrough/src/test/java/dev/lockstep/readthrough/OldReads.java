@@ -226,6 +226,24 @@ public abstract class OldReads {
     }
 
     @Test
+    void aPostgresqlThatWasClosedToWritesIsLeft() throws Exception {
+        assumeThat(TestDatabase.program()).as("PostgreSQL").isEmpty();
+        DatabasePair pair = pair();
+        LocalDeployment redis = redis();
+        TestPool pool = pool(url(pair.primary()));
+        App reader = app(redis, pool, NEVER_OLDER);
+        warm(reader, 1);
+        pool.address = promote(pair);
+        TestDatabase.runAt(
+                pair.primary().url(""),
+                "alter system set default_transaction_read_only = on",
+                "select pg_reload_conf()");
+        app(redis, pool(pool.address), NEVER_OLDER).set(1, 80);
+
+        assertThat(firstAnswer(reader, 1)).isEqualTo(80);
+    }
+
+    @Test
     void aProcessThatHadOnlyHitsCachesNothingOfTheFormerPrimary() throws Exception {
         DatabasePair pair = pair();
         LocalDeployment redis = redis();

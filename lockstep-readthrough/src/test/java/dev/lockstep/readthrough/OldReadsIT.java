@@ -4,6 +4,7 @@ import static dev.lockstep.readthrough.Agreement.NEVER_OLDER;
 import static dev.lockstep.readthrough.Agreement.SOON_EQUAL;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assumptions.assumeThat;
 
 import dev.lockstep.client.Lockstep;
 import dev.lockstep.local.LocalDeployment;
@@ -130,6 +131,14 @@ class OldReadsIT extends OldReads {
             forbidden.cache.changed(List.of(2));
             return app.get(2) == 20 && app.peek(1) == null;
         });
+    }
+
+    @Test
+    void sessionsThatOnlyReadByTheirOwnChoiceAreAtThePrimary() throws Exception {
+        assumeThat(TestDatabase.program()).as("PostgreSQL").isEmpty();
+        String url = Pod.withProducts(TestDatabase.onServer()).url;
+        TestPool reading = pool(url + "&options=-c%20default_transaction_read_only=on");
+        warm(add(start(redis(), reading, pool(url), NEVER_OLDER, Pod.NUMBERS)), 1);
     }
 
     @Test

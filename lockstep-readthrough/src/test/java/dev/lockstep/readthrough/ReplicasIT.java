@@ -12,6 +12,7 @@ import java.sql.Connection;
 import java.sql.DriverManager;
 import java.time.Duration;
 import java.util.List;
+import java.util.concurrent.atomic.AtomicInteger;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.AutoClose;
 import org.junit.jupiter.api.Tag;
@@ -137,6 +138,28 @@ class ReplicasIT {
         assertThat(ReadThroughIT.price(
                         pod.add(DriverManager.getConnection(pair.replica().url(DatabasePair.DATABASE))), 1))
                 .isEqualTo(11);
+    }
+
+    @Test
+    void whileABackupLocksTheTablesMissesKeepTheCachesOwnConnection() throws Exception {
+        assumeThat(TestDatabase.program()).as("MariaDB or MySQL").isNotEmpty();
+        TestDatabase database = Pod.withProducts(TestDatabase.onServer());
+        AtomicInteger opened = new AtomicInteger();
+        CachedDatabase shop = pod.add(CachedDatabase.of(pod.redis, pod.add(database.pool(2)), Pod.source(() -> {
+            opened.incrementAndGet();
+            return database.open();
+        })));
+        var prices = shop.cache("prices", ReadThroughIT::price, Pod.NUMBERS);
+        Pod.awaitHit(prices, 1, 10);
+
+        try (Connection backup = database.open()) {
+            backup.createStatement().execute("lock tables product read, lockstep_lock read, lockstep_gate read");
+            assertThat(prices.get(2)).isEqualTo(20);
+            assertThat(prices.peek(2).isFound()).isFalse();
+            Pod.awaitHit(prices, 1, 10);
+        }
+        Pod.awaitHit(prices, 2, 20);
+        assertThat(opened).hasValue(1);
     }
 
     /** As on Aurora, and where the server forces InnoDB. */

@@ -6,6 +6,7 @@ import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
+import org.springframework.dao.DataAccessResourceFailureException;
 
 /**
  * A call of a method whose results are cached. Spring asks a cache for a value, calls the method, and puts what it has returned; but
@@ -107,6 +108,8 @@ final class CachedCall {
             call.running = true;
             try {
                 result = code.run();
+            } catch (DataAccessResourceFailureException e) {
+                throw e; // no connection could be had, for example by an inner load that has searched already
             } catch (Throwable e) {
                 if (call.needsAnotherRun(true)) {
                     continue;

@@ -24,13 +24,18 @@ final class DatabaseCache implements Cache {
     private static final Logger log = LoggerFactory.getLogger(DatabaseCache.class);
 
     private final String name;
+
+    /** Whether a replica's answer is better than none. */
+    final boolean acceptsReplicas;
+
     private final CacheOpener opening;
     private final AtomicBoolean late = new AtomicBoolean();
     private final AtomicBoolean cold = new AtomicBoolean();
 
     /** @param opening opens the cache once its database can be reached */
-    DatabaseCache(String name, CacheOpener opening) {
+    DatabaseCache(String name, boolean acceptsReplicas, CacheOpener opening) {
         this.name = name;
+        this.acceptsReplicas = acceptsReplicas;
         this.opening = opening;
     }
 

@@ -49,7 +49,10 @@ final class DatabaseCaches implements NamedCaches, SmartInitializingSingleton, A
         properties.cache().forEach((name, wanted) -> {
             Level level = wanted.database();
             if (level != null) {
-                caches.put(name, new DatabaseCache(name, new CacheOpener(level, () -> open(name, wanted, level))));
+                caches.put(
+                        name,
+                        new DatabaseCache(
+                                name, wanted.replicas(), new CacheOpener(level, () -> open(name, wanted, level))));
             }
         });
     }

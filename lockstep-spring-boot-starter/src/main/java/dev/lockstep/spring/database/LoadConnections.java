@@ -101,11 +101,14 @@ final class LoadConnections {
             wasUnsure |= !discarded;
             return true;
         }
-        if ((discarded || outcome == PrimaryCheck.Outcome.NO_PRIMARY) && !routed && !inCallersTransaction) {
-            throw new DataAccessResourceFailureException(
-                    "A value of the cache " + cache.getName()
-                            + " was loaded from a replica or a former primary, and may be old. Expected the primary, but no connection"
-                            + " to it can be had. During a switchover, try again. Otherwise let the DataSource lead to the primary");
+        if ((discarded || outcome == PrimaryCheck.Outcome.NO_PRIMARY)
+                && !routed
+                && !inCallersTransaction
+                && !cache.acceptsReplicas) {
+            throw new DataAccessResourceFailureException("A value of the cache " + cache.getName()
+                    + " was loaded from a replica or a former primary, and may be old. Expected the primary, but no connection"
+                    + " to it can be had. During a switchover, try again. Otherwise let the DataSource lead to a server that takes writes, or accept old values by lockstep.cache."
+                    + cache.getName() + ".replicas=true");
         }
         if (discarded || (outcome != PrimaryCheck.Outcome.PRIMARY && !(unsure && failed))) {
             cache.values().answeredByReplica();

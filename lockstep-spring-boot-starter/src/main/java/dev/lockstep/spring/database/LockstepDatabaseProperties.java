@@ -3,6 +3,7 @@ package dev.lockstep.spring.database;
 import java.util.Map;
 import org.jspecify.annotations.Nullable;
 import org.springframework.boot.context.properties.ConfigurationProperties;
+import org.springframework.boot.context.properties.bind.ConstructorBinding;
 import org.springframework.boot.context.properties.bind.DefaultValue;
 
 /**
@@ -36,11 +37,22 @@ public record LockstepDatabaseProperties(
      * @param database How far it agrees with the database that its values come from. If not set, it knows of none.
      * @param dataSource Name of the DataSource bean that its values come from, if there are several.
      * @param rollout Whether processes may still run in which the cache is on "prepare".
+     * @param replicas Whether a never-older cache returns a replica's answer if no primary can be had, instead of throwing.
      */
     public record Named(
             @Nullable Level database,
             @Nullable String dataSource,
-            @DefaultValue("false") boolean rollout) {}
+            @DefaultValue("false") boolean rollout,
+            @DefaultValue("false") boolean replicas) {
+
+        @ConstructorBinding
+        public Named {}
+
+        /** Without answers of replicas. */
+        public Named(@Nullable Level database, @Nullable String dataSource, boolean rollout) {
+            this(database, dataSource, rollout, false);
+        }
+    }
 
     /**
      * What all caches beside a database have in common.

@@ -159,6 +159,7 @@ final class PendingLoad {
 
     /** Releases the claim without a value. */
     void giveUp() {
+        connections.releaseAll();
         lookup.close();
     }
 }

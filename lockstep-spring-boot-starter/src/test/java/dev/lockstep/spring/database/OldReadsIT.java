@@ -117,6 +117,21 @@ class OldReadsIT extends OldReads {
         pool.address = next;
     }
 
+    @Test
+    void aPropertyAcceptsOldValuesWhileThereIsNoPrimary() throws Exception {
+        DatabasePair pair = pair();
+        App app = add(new Application(Shop.start(
+                redis(),
+                pool(url(pair.primary())),
+                Shop.class,
+                "lockstep.cache.prices.database=never-older",
+                "lockstep.cache.prices.replicas=true")));
+        pair.primary().demote();
+
+        assertThat(firstAnswer(app, 1)).isEqualTo(10);
+        assertThat(app.cache().replicaAnswers()).isOne();
+    }
+
     /** A lazy connection cannot be asked before its first statement. */
     @Test
     void aMethodRunsAgainIfItsConnectionCouldNotBeAskedBefore() throws Exception {
