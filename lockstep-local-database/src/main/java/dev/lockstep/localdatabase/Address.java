@@ -12,11 +12,13 @@ import java.util.function.IntSupplier;
 final class Address implements AutoCloseable {
 
     private static final int BACKLOG = 512;
+    private static final int BUFFER = 8192;
 
     private final ServerSocket listener;
     private final IntSupplier target;
     private final Set<Socket> callers = ConcurrentHashMap.newKeySet();
     private volatile boolean cut;
+    private boolean held;
 
     Address(IntSupplier target) {
         this.target = target;
@@ -44,6 +46,18 @@ final class Address implements AutoCloseable {
             throw new UncheckedIOException(e);
         } finally {
             cut = false;
+        }
+    }
+
+    /** While they are held, no bytes pass, and no end of a connection. */
+    synchronized void hold(boolean hold) {
+        held = hold;
+        notifyAll();
+    }
+
+    private synchronized void awaitRelease() throws InterruptedException {
+        while (held) {
+            wait();
         }
     }
 
@@ -77,9 +91,19 @@ final class Address implements AutoCloseable {
         }
     }
 
-    private static void copy(Socket from, Socket to) {
+    private void copy(Socket from, Socket to) {
+        byte[] buffer = new byte[BUFFER];
         try (to) {
-            from.getInputStream().transferTo(to.getOutputStream());
+            while (true) {
+                int read = from.getInputStream().read(buffer);
+                awaitRelease();
+                if (read < 0) {
+                    return;
+                }
+                to.getOutputStream().write(buffer, 0, read);
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
         } catch (IOException e) {
             // one side is gone, and the other sees its connection end
         }
@@ -94,6 +118,7 @@ final class Address implements AutoCloseable {
     /** Open connections end with their servers. */
     @Override
     public void close() {
+        hold(false);
         try {
             listener.close();
         } catch (IOException e) {

@@ -25,6 +25,9 @@ public final class DatabasePair implements AutoCloseable {
 
     private final List<Runnable> ends = new ArrayList<>();
     private final Address address;
+    /** The addresses that lead straight to the primary. */
+    private final List<Address> direct = new ArrayList<>();
+
     private volatile LocalDatabase primary;
     private volatile LocalDatabase replica;
     private int port;
@@ -38,6 +41,7 @@ public final class DatabasePair implements AutoCloseable {
         primary = first;
         replica = second;
         address = new Address(() -> primary.port());
+        direct.add(address);
         port = address.port();
         ends.addAll(List.of(address::close, second::close, first::close));
     }
@@ -98,13 +102,25 @@ public final class DatabasePair implements AutoCloseable {
         Home home = new Home("QUIT");
         ends.add(0, home::close);
         port = home.port();
-        strike = fault -> address.cutDuring(() -> ofReplica.cutDuring(fault));
+        strike = fault -> cutDuring(List.of(address, ofReplica), fault);
         home.serve(Pgpool.command(program, home, address, ofReplica, settings), url());
     }
 
     /** The application's JDBC address, with its user. It never changes. */
     public String url() {
         return primary.url(port, DATABASE, USER);
+    }
+
+    /** Opens another address for the application, with faults of its own. It ends with this pair. */
+    public DatabaseRoute route() {
+        boolean pgpool = port != address.port();
+        DatabaseRoute route =
+                new DatabaseRoute(() -> pgpool ? port : primary.port(), own -> primary.url(own, DATABASE, USER));
+        ends.add(0, route.address::close);
+        if (!pgpool) {
+            direct.add(route.address);
+        }
+        return route;
     }
 
     /** The server that accepts writes now. */
@@ -170,9 +186,17 @@ public final class DatabasePair implements AutoCloseable {
             if (old.isMysql()) {
                 turn.run();
             } else {
-                address.cutDuring(turn); // or new connections would reach the restarted old primary
+                cutDuring(direct, turn); // or new connections would reach the restarted old primary
             }
         });
+    }
+
+    private static void cutDuring(List<Address> addresses, Runnable work) {
+        if (addresses.isEmpty()) {
+            work.run();
+        } else {
+            addresses.get(0).cutDuring(() -> cutDuring(addresses.subList(1, addresses.size()), work));
+        }
     }
 
     @Override

@@ -82,6 +82,34 @@ class DatabasePairIT {
         }
     }
 
+    @Test
+    @Tag("full")
+    void aRouteHasFaultsOfItsOwn() throws Exception {
+        try (DatabasePair pair = DatabasePair.postgresql()) {
+            DatabaseRoute struck = pair.route();
+            DatabaseRoute other = pair.route();
+
+            struck.cut();
+            CompletableFuture<Integer> held = CompletableFuture.supplyAsync(() -> port(struck));
+            assertThat(port(other)).isEqualTo(pair.primary().port());
+            assertThat(held).isNotDone();
+            struck.heal();
+            assertThat(held.get()).isEqualTo(pair.primary().port());
+
+            struck.stay();
+            pair.switchOver();
+            assertThat(port(struck)).isEqualTo(pair.replica().port());
+            assertThat(port(other)).isEqualTo(pair.primary().port());
+            struck.follow();
+            assertThat(port(struck)).isEqualTo(pair.primary().port());
+        }
+    }
+
+    private static int port(DatabaseRoute route) {
+        return Integer.parseInt(
+                Sql.run(route.url(), "select current_setting('port')").get(0).get(0));
+    }
+
     private static int count(LocalDatabase server) {
         return Sql.run(server.url(DatabasePair.DATABASE), "select id from item").size();
     }
