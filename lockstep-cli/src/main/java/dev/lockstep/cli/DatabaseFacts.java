@@ -31,13 +31,17 @@ record DatabaseFacts(
         List<String> load,
         List<DrillFacts.FaultFacts> faults,
         List<CacheFacts> caches,
-        List<OutageFacts> databaseFaults) {
+        List<OutageFacts> databaseFaults,
+        List<PodFacts> podFaults) {
+
+    /** A fault that struck one pod alone. */
+    record PodFacts(String kind, int pod, long fromMillis, long healedMillis) {}
 
     /**
      * One fault of the database. A time is -1 if the drill ended before it.
      *
      * @param alone whether no other fault postponed {@code dueMillis}
-     * @param dueMillis when the writers of Lockstep's caches had to be back
+     * @param dueMillis when the writers of Lockstep's caches should be back on an idle machine
      * @param backMillis when they were back, by the name of the cache
      */
     record OutageFacts(
@@ -59,6 +63,8 @@ record DatabaseFacts(
      * @param calmHits the same outside of faults; -1 if there was no such time, as with the next two
      * @param partMedianMicros how long it held up a transaction, outside of faults
      * @param readsFromReplica reads whose own load a replica of the database answered
+     * @param oldReadsExcused old values among those that are no disagreement
+     * @param transactionsRefused those that failed after the {@code dueMillis} of a fault
      */
     record CacheFacts(
             String name,
@@ -75,7 +81,11 @@ record DatabaseFacts(
             long partMedianMicros,
             long partP99Micros,
             long partLongestMicros,
-            long readsFromReplica) {}
+            long readsFromReplica,
+            long oldReadsExcused,
+            long nearHits,
+            long refreshes,
+            long transactionsRefused) {}
 
     static DatabaseFacts of(DatabaseResult result, Path report) {
         return new DatabaseFacts(
@@ -92,7 +102,11 @@ record DatabaseFacts(
                 result.load(),
                 result.faults().stream().map(DrillFacts::fault).toList(),
                 result.caches().stream().map(DatabaseFacts::cache).toList(),
-                result.outages().stream().map(DatabaseFacts::outage).toList());
+                result.outages().stream().map(DatabaseFacts::outage).toList(),
+                result.podFaults().stream()
+                        .map(fault -> new PodFacts(
+                                fault.kind().id(), fault.pod(), millis(fault.fromNanos()), millis(fault.healedNanos())))
+                        .toList());
     }
 
     private static OutageFacts outage(DatabaseOutage outage) {
@@ -133,7 +147,11 @@ record DatabaseFacts(
                 micros(figures.part().median()),
                 micros(figures.part().p99()),
                 micros(figures.part().longest()),
-                figures.fromReplica());
+                figures.fromReplica(),
+                figures.excused(),
+                figures.nearHits(),
+                figures.refreshes(),
+                figures.refused());
     }
 
     private static long micros(long nanos) {

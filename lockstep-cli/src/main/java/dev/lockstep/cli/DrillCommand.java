@@ -46,8 +46,8 @@ import picocli.CommandLine.Option;
                     + " process again and again, and checks that both are equal at the end.",
             "",
             "With --workload database it starts a database, too, with caches in front of it. It checks whether a read ever gets"
-                    + " an older value than the database had, and shows what the usual ways to evict do meanwhile. The database fails, too,"
-                    + " and writers must be back at most two seconds after writers without a cache."
+                    + " an older value than the database had, and shows what the usual ways to evict do meanwhile. The database and the"
+                    + " application's processes fail, too. Writers must come back, and the report says how soon they did."
         },
         footer = {
             "",

@@ -151,7 +151,8 @@ final class DrillOptions {
             names = "--database-faults",
             paramLabel = "LIST",
             description = "With --workload database, what happens to the database: end-connections, restart,"
-                    + " switchover, separated by commas, or none; default all three.",
+                    + " switchover; and to one process of the application: stale-address, stop-pod, cut-pod-redis,"
+                    + " cut-pod-database. Separated by commas, or none; default all.",
             order = 12)
     private @Nullable String databaseFaults;
 

@@ -1,7 +1,7 @@
 package dev.lockstep.drill;
 
-import dev.lockstep.drill.CacheHistory.AtRest;
 import dev.lockstep.drill.CacheHistory.Commit;
+import dev.lockstep.drill.CacheHistory.Lapse;
 import dev.lockstep.drill.CacheHistory.Read;
 import dev.lockstep.drill.CachedSubject.Promise;
 import dev.lockstep.drill.Disagreement.Finding;
@@ -22,25 +22,23 @@ import org.jspecify.annotations.Nullable;
  * The writer's process then repeats it, and until then other processes may read the older value.
  */
 final class CacheChecker {
-    /**
-     * A period in which a failover may have lost a notification that the writer has not repeated yet.
-     *
-     * @param from earlier notifications are not lost
-     * @param to by this time, all lost notifications have been repeated
-     */
-    record Lapse(long from, long to) {}
-
     private final CacheHistory history;
     private final Promise promise;
+    private final ReplicaExcuse excuse;
+    /** The one that began last comes first. */
     private final List<Lapse> lapses;
 
     /** For each row, the time from which each version must be visible. */
     private final Map<Integer, TreeMap<Long, Commit>> floors = new HashMap<>();
 
-    private CacheChecker(CacheHistory history, Promise promise, List<Lapse> lapses) {
+    private CacheChecker(CacheHistory history, Promise promise, ReplicaExcuse excuse) {
         this.history = history;
         this.promise = promise;
-        this.lapses = promise == Promise.SINCE_TOLD ? lapses : List.of();
+        this.excuse = excuse;
+        this.lapses = history.lapses().stream()
+                .filter(lapse -> promise == Promise.SINCE_TOLD)
+                .sorted(Comparator.comparingLong(Lapse::from).reversed())
+                .toList();
         history.commits().stream()
                 .filter(commit -> promise.since(commit) != CacheHistory.NEVER)
                 .sorted(Comparator.comparingLong(promise::since))
@@ -56,8 +54,8 @@ final class CacheChecker {
     }
 
     /** One finding for each {@link Disagreement}, in their order. */
-    static List<Finding> check(CacheHistory history, Promise promise, List<Lapse> lapses) {
-        CacheChecker checker = new CacheChecker(history, promise, lapses);
+    static List<Finding> check(CacheHistory history, Promise promise, ReplicaExcuse excuse) {
+        CacheChecker checker = new CacheChecker(history, promise, excuse);
         return List.of(checker.oldReads(), checker.leftOld(), checker.neverCommitted());
     }
 
@@ -67,12 +65,13 @@ final class CacheChecker {
         return last == null ? null : last.getValue();
     }
 
-    /** The time up to which a read that begins at this moment must see all commits. */
+    /** The time up to which a read that begins at this moment must see all commits. Lapses that overlap count as one. */
     private long owed(long invoked) {
         long moment = invoked;
         for (Lapse lapse : lapses) {
-            if (lapse.from() <= invoked && invoked <= lapse.to()) {
-                moment = Math.min(moment, lapse.from());
+            // After the repetition, a pod may remember a value or the name of a cleared cache for at most a lease.
+            if (lapse.from() <= moment && moment - CacheKind.LEASE.toNanos() <= lapse.to()) {
+                moment = lapse.from();
             }
         }
         return moment;
@@ -82,10 +81,7 @@ final class CacheChecker {
         List<Occurrence> found = new ArrayList<>();
         for (Read read : history.reads()) {
             Commit missed = floor(read.row(), owed(read.invoked()));
-            if (missed != null
-                    && !read.fromReplica()
-                    && !read.seen().equals(RowVersion.NONE)
-                    && read.seen().number() < missed.made().number()) {
+            if (missed != null && isOlder(read, missed.made())) {
                 found.add(new Occurrence(
                         read.returned(),
                         "Row " + read.row() + ": a read from " + EvidenceText.at(read.invoked()) + " to "
@@ -96,6 +92,13 @@ final class CacheChecker {
         return finding(Disagreement.OLD_READ, history.reads().size(), found);
     }
 
+    /** A read that got no version at all counts as one of what was never committed. */
+    private boolean isOlder(Read read, RowVersion due) {
+        return !read.seen().equals(RowVersion.NONE)
+                && read.seen().number() < due.number()
+                && !excuse.covers(read, promise);
+    }
+
     /** What tells a value that was kept from one that was passed on, and from a notification that was repeated late. */
     private String background(Read read) {
         String origin = read.origin().isEmpty() ? "" : "; " + read.reader() + " read it, and " + read.origin();
@@ -104,7 +107,7 @@ final class CacheChecker {
                         .map(Lapse::to)
                         .filter(to -> to < read.invoked())
                         .max(Comparator.naturalOrder())
-                        .map(to -> "; what the last failover lost was due again at " + EvidenceText.at(to))
+                        .map(to -> "; what the last failover lost had been repeated by " + EvidenceText.at(to))
                         .orElse("");
     }
 
@@ -120,12 +123,14 @@ final class CacheChecker {
             // The database knows what was committed, but not which notifications the cache got.
             RowVersion due = promise == Promise.SINCE_COMMIT || last == null ? rest.stored() : last.made();
             boolean owed = promise == Promise.SINCE_COMMIT || last != null;
-            if (owed && !rest.cached().equals(RowVersion.NONE) && rest.cached().number() < due.number()) {
-                found.add(new Occurrence(
-                        CacheHistory.NEVER,
-                        "Row " + row + " is " + rest.cached() + " in the cache, and " + rest.stored()
-                                + " in the database" + (last == null ? "" : "; " + last.made() + " " + since(last))));
-            }
+            rest.reads().stream()
+                    .filter(read -> owed && isOlder(read, due))
+                    .findFirst()
+                    .ifPresent(read -> found.add(new Occurrence(
+                            CacheHistory.NEVER,
+                            "Row " + row + " is " + read.seen() + " in the cache, and " + rest.stored()
+                                    + " in the database" + (last == null ? "" : "; " + last.made() + " " + since(last))
+                                    + background(read))));
         });
         return finding(Disagreement.LEFT_OLD, history.rest().size(), found);
     }
@@ -137,7 +142,9 @@ final class CacheChecker {
                         .computeIfAbsent(commit.row(), row -> new HashMap<>())
                         .put(commit.made(), commit.invoked()));
         List<Occurrence> found = new ArrayList<>();
-        for (Read read : history.reads()) {
+        List<Read> reads = new ArrayList<>(history.reads());
+        history.rest().values().forEach(rest -> reads.addAll(rest.reads()));
+        for (Read read : reads) {
             Long since = committed.getOrDefault(read.row(), Map.of()).get(read.seen());
             if (!read.seen().equals(RowVersion.FIRST) && (since == null || since > read.returned())) {
                 found.add(new Occurrence(
@@ -146,19 +153,7 @@ final class CacheChecker {
                                 + ", which " + (since == null ? "nobody ever committed" : "was committed later")));
             }
         }
-        for (Map.Entry<Integer, AtRest> rest : history.rest().entrySet()) {
-            RowVersion cached = rest.getValue().cached();
-            if (!cached.equals(RowVersion.FIRST)
-                    && !committed.getOrDefault(rest.getKey(), Map.of()).containsKey(cached)) {
-                found.add(new Occurrence(
-                        CacheHistory.NEVER,
-                        "Row " + rest.getKey() + " is " + cached + " at the end, which nobody ever committed"));
-            }
-        }
-        return finding(
-                Disagreement.NEVER_COMMITTED,
-                history.reads().size() + history.rest().size(),
-                found);
+        return finding(Disagreement.NEVER_COMMITTED, reads.size(), found);
     }
 
     private static Finding finding(Disagreement what, long judged, List<Occurrence> found) {

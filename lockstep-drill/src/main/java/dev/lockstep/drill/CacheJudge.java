@@ -1,6 +1,5 @@
 package dev.lockstep.drill;
 
-import dev.lockstep.drill.CacheChecker.Lapse;
 import dev.lockstep.drill.CacheHistory.Failure;
 import dev.lockstep.drill.CacheHistory.Part;
 import dev.lockstep.drill.CacheHistory.Sample;
@@ -29,49 +28,34 @@ final class CacheJudge {
     /** Fewer reads give no meaningful hit rate. */
     private static final int FEWEST_READS = 100;
 
-    /** The most that healthy replicas lag, and the time within which a process repeats a notification that a failover lost. */
-    private static final long MOMENT = 2_000_000_000;
-
     /**
-     * The faults and failovers under which the caches ran.
+     * The faults and failovers under which a cache ran, and what the drill saw of it from outside.
      *
      * @param calmNanos when the last fault was over
-     * @param changes when another node became primary, or the same node began another history
+     * @param failovers how often another node became primary
      * @param problem why a fault could not be injected, or the servers did not recover; null if all went well
      * @param outages the faults of the database
+     * @param olderPod the pod in which the cache is of an older release, as in {@link ReplicaExcuse}
+     * @param goneWriters how many of its writers did not {@linkplain Comeback come back}
      */
     record Conditions(
             List<FaultWindow> faults,
             long calmNanos,
             long lengthNanos,
-            List<PrimaryChange> changes,
+            int failovers,
             @Nullable String problem,
-            List<DatabaseOutage> outages) {
+            List<DatabaseOutage> outages,
+            List<PodFault> podFaults,
+            int olderPod,
+            int goneWriters) {
 
         /** Whether a call may fail then, as it would without a cache. */
         boolean isOutage(long moment) {
-            return outages.stream().anyMatch(outage -> outage.fromNanos() <= moment && moment <= outage.dueNanos());
-        }
-
-        /** For each change of primary, the period from the start of its fault until shortly after the change. */
-        List<Lapse> lapses() {
-            return changes.stream()
-                    .map(change -> new Lapse(
-                            faults.stream()
-                                            .filter(fault -> fault.fromNanos() <= change.after()
-                                                    && change.after() <= fault.settledNanos())
-                                            .mapToLong(FaultWindow::fromNanos)
-                                            .min()
-                                            .orElse(change.before())
-                                    - MOMENT,
-                            change.after() + MOMENT))
-                    .toList();
-        }
-
-        long failovers() {
-            return changes.stream()
-                    .filter(change -> !change.from().equals(change.to()))
-                    .count();
+            return outages.stream().anyMatch(outage -> outage.fromNanos() <= moment && moment <= outage.dueNanos())
+                    || podFaults.stream()
+                            .anyMatch(fault -> fault.kind() == DatabaseFault.CUT_POD_DATABASE
+                                    && fault.fromNanos() <= moment
+                                    && moment <= fault.healedNanos());
         }
 
         boolean isCalm(long from) {
@@ -82,31 +66,36 @@ final class CacheJudge {
     private CacheJudge() {}
 
     static CacheResult judge(CachedSubject subject, CacheHistory history, Conditions conditions) {
-        List<Lapse> lapses = conditions.lapses();
-        List<Finding> findings = CacheChecker.check(history, subject.promise(), lapses);
-        int old = CacheChecker.check(history, Promise.SINCE_COMMIT, lapses)
-                        .get(0)
-                        .found()
-                        .size()
-                - findings.get(0).found().size();
-        CacheResult.Figures figures = figures(history, conditions, old);
+        ReplicaExcuse excuse = new ReplicaExcuse(conditions.olderPod(), conditions.podFaults());
+        List<Finding> findings = CacheChecker.check(history, subject.promise(), excuse);
+        List<Finding> unexcused = CacheChecker.check(history, subject.promise(), ReplicaExcuse.NONE);
+        List<Finding> strict = CacheChecker.check(history, Promise.SINCE_COMMIT, ReplicaExcuse.NONE);
+        long allowed = strict.get(0).found().size() - unexcused.get(0).found().size();
+        CacheResult.Figures figures = figures(history, conditions, allowed, count(unexcused) - count(findings));
         return new CacheResult(
                 subject.name(),
                 subject.isControl(),
                 subject.settings(),
-                verdict(subject.name(), history, findings, figures, conditions),
+                verdict(history, findings, figures, conditions),
                 findings,
                 figures,
                 throughput(history, findings, conditions.lengthNanos()));
     }
 
-    private static CacheResult.Figures figures(CacheHistory history, Conditions conditions, long allowed) {
+    private static long count(List<Finding> findings) {
+        return findings.stream().mapToLong(finding -> finding.found().size()).sum();
+    }
+
+    private static CacheResult.Figures figures(
+            CacheHistory history, Conditions conditions, long allowed, long excused) {
         Map<String, Long> failures = new TreeMap<>();
         history.failures().forEach(failure -> failures.merge(failure.what(), 1L, Long::sum));
         long transactions = history.commits().stream()
                 .map(commit -> commit.made().writer())
                 .distinct()
                 .count();
+        Caching.Counts counts =
+                history.samples().stream().map(Sample::counts).reduce(Caching.Counts.NONE, (before, last) -> last);
         return new CacheResult.Figures(
                 history.reads().size(),
                 hits(history.samples(), conditions, false),
@@ -115,7 +104,13 @@ final class CacheJudge {
                 failures,
                 allowed,
                 part(history.parts(), conditions),
-                history.reads().stream().filter(CacheHistory.Read::fromReplica).count());
+                history.reads().stream().filter(CacheHistory.Read::fromReplica).count(),
+                excused,
+                counts.nearHits(),
+                counts.refreshes(),
+                conditions.outages().stream()
+                        .mapToLong(outage -> refusedAfter(outage, history, conditions))
+                        .sum());
     }
 
     private static double hits(List<Sample> samples, Conditions conditions, boolean onlyCalm) {
@@ -126,7 +121,7 @@ final class CacheJudge {
             Sample now = samples.get(i);
             if (!onlyCalm || conditions.isCalm(before.at())) {
                 reads += now.reads() - before.reads();
-                hits += now.hits() - before.hits();
+                hits += now.counts().hits() - before.counts().hits();
             }
         }
         return reads < FEWEST_READS ? -1 : Math.min(1, (double) hits / reads);
@@ -145,28 +140,17 @@ final class CacheJudge {
     }
 
     private static Verdict verdict(
-            String name,
-            CacheHistory history,
-            List<Finding> findings,
-            CacheResult.Figures figures,
-            Conditions conditions) {
+            CacheHistory history, List<Finding> findings, CacheResult.Figures figures, Conditions conditions) {
         List<String> broken = findings.stream()
                 .filter(finding -> !finding.found().isEmpty())
                 .map(finding -> finding.what().title() + ": "
                         + VerdictTable.number(finding.found().size()) + " of " + VerdictTable.number(finding.judged())
                         + " judged")
                 .collect(Collectors.toCollection(ArrayList::new));
-        for (DatabaseOutage outage : conditions.outages()) {
-            if (outage.isLate(name)) {
-                broken.add(outage.title() + ": writers were back "
-                        + outage.after(outage.backNanos().getOrDefault(name, 0L)) + ", expected "
-                        + outage.after(outage.dueNanos()) + " at the latest");
-            }
-            long refused = refusedAfter(outage, history, conditions);
-            // A connection that has been idle since the fault may still fail, but only once.
-            if (refused > DatabaseWorkload.PROCESSES * DatabaseWorkload.CONNECTIONS) {
-                broken.add(outage.title() + ": " + refused + " transactions failed after writers had to be back");
-            }
+        if (conditions.goneWriters() > 0) {
+            broken.add(Headline.count(conditions.goneWriters(), "writer")
+                    + " did not come back, while each writer without a cache finished " + Comeback.PATIENCE
+                    + " transactions");
         }
         if (!broken.isEmpty()) {
             return new Verdict(Verdict.Kind.INVALID, broken);
@@ -185,11 +169,6 @@ final class CacheJudge {
             if (within < READS_PER_FAULT) {
                 unseen.add("Only " + within + " reads fell into the fault \"" + fault.text() + "\"; " + READS_PER_FAULT
                         + " are needed");
-            }
-        }
-        for (DatabaseOutage outage : conditions.outages()) {
-            if (outage.dueNanos() == DatabaseOutage.NEVER) {
-                unseen.add("The writers without a cache were not back in time to compare: " + outage.title());
             }
         }
         if (figures.commits() == 0) {

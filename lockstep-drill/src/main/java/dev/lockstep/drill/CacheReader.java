@@ -2,64 +2,69 @@ package dev.lockstep.drill;
 
 import dev.lockstep.drill.CacheHistory.Failure;
 import dev.lockstep.drill.CacheHistory.Read;
-import java.util.ArrayList;
+import dev.lockstep.drill.CacheHistory.Replica;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.Queue;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.function.LongSupplier;
-import org.jspecify.annotations.Nullable;
 
-/** Reads rows through a cache, and records the results. Used by one thread. */
-final class CacheReader implements CacheRun.Member {
+/** Reads rows through a cache, and records the results. One thread reads; any thread may ask for the records. */
+final class CacheReader {
     private final Caching caching;
-    private final DatabaseWorkload workload;
+    private final int pod;
     private final CacheRun.Tally tally;
     private final LongSupplier clock;
-    private final List<Read> reads = new ArrayList<>();
-    private final List<Failure> failures = new ArrayList<>();
+    private final Queue<Read> reads = new ConcurrentLinkedQueue<>();
 
-    CacheReader(Caching caching, DatabaseWorkload workload, CacheRun.Tally tally, LongSupplier clock) {
+    CacheReader(Caching caching, int pod, CacheRun.Tally tally, LongSupplier clock) {
         this.caching = caching;
-        this.workload = workload;
+        this.pod = pod;
         this.tally = tally;
         this.clock = clock;
     }
 
-    @Override
-    public void act() {
-        List<Integer> rows = workload.rowsToRead();
-        Map<Integer, RowVersion> replica = ItemLoader.watch();
+    /** Reads rows of one {@link CacheKind} in one call. Returns whether it succeeded. */
+    boolean read(List<Integer> rows) {
+        Map<Integer, String> replica = ItemLoader.watch();
+        long countedBefore = caching.replicaAnswers();
         long invoked = clock.getAsLong();
+        Map<Integer, String> values;
         try {
-            if (rows.size() == 1) {
-                String value = caching.get(rows.get(0));
-                keep(rows.get(0), value, invoked, clock.getAsLong(), replica);
-            } else {
-                Map<Integer, String> values = caching.getAll(rows);
-                long returned = clock.getAsLong();
-                rows.forEach(row -> keep(row, values.get(row), invoked, returned, replica));
-            }
-            tally.reads().add(rows.size());
-            tally.calls().increment();
+            values = rows.size() == 1
+                    ? Collections.singletonMap(rows.get(0), caching.get(rows.get(0)))
+                    : caching.getAll(rows);
         } catch (Exception e) {
-            failures.add(new Failure(clock.getAsLong(), CacheRun.reason(e), true));
-            tally.failed().increment();
+            tally.fail(new Failure(clock.getAsLong(), CacheRun.reason(e), true));
+            return false;
         }
+        long returned = clock.getAsLong();
+        Replica answered = !replica.isEmpty() && isCounted(countedBefore) ? Replica.COUNTED : Replica.UNCOUNTED;
+        for (int row : rows) {
+            String value = values.get(row);
+            reads.add(new Read(
+                    row,
+                    RowVersion.parse(value),
+                    invoked,
+                    returned,
+                    value != null && value.equals(replica.get(row)) ? answered : Replica.NO,
+                    pod,
+                    Thread.currentThread().getName(),
+                    ItemLoader.origin(value).intern())); // so that a pod sends each text once
+        }
+        tally.reads().add(rows.size());
+        tally.calls().increment();
+        return true;
     }
 
-    private void keep(int row, @Nullable String value, long invoked, long returned, Map<Integer, RowVersion> replica) {
-        RowVersion seen = RowVersion.parse(value);
-        String reader = Thread.currentThread().getName();
-        reads.add(new Read(
-                row, seen, invoked, returned, seen.equals(replica.get(row)), reader, ItemLoader.origin(value)));
+    /** Whether the cache has counted a replica's answer during this call. Each count serves one call. */
+    private boolean isCounted(long before) {
+        long now = caching.replicaAnswers();
+        return now > before && tally.replicaAnswers().getAndUpdate(used -> used < now ? used + 1 : used) < now;
     }
 
-    /** Read this only after the reader's thread has ended. */
     List<Read> reads() {
-        return reads;
-    }
-
-    @Override
-    public List<Failure> failures() {
-        return failures;
+        return List.copyOf(reads);
     }
 }

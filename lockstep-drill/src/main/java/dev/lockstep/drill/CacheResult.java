@@ -24,13 +24,18 @@ public record CacheResult(
      * What was measured, whatever the verdict.
      *
      * @param reads rows that were read
-     * @param hits the share of those that Redis answered, from 0 to 1
+     * @param hits the share of those that Redis or a near cache answered, from 0 to 1
      * @param calmHits the same outside of faults; -1 if there were hardly any reads
      * @param commits transactions that were committed
      * @param failures calls that ended with an exception, by their reason
      * @param allowed reads that got an older value than was committed before them, as the promise allows
      * @param part how long the cache held up a transaction
-     * @param fromReplica reads whose own load a replica of the database answered; they may be old, as without a cache
+     * @param fromReplica reads whose own load a replica of the database answered; they are judged like all others
+     * @param excused old values among those that do not count: an older release returned them, or a cache that is soon equal
+     *     counted them while its pod could reach only the replica
+     * @param nearHits reads that a near cache answered
+     * @param refreshes values that were reloaded before they expired
+     * @param refused transactions that failed although writers were {@linkplain DatabaseOutage#dueNanos due} to be back
      */
     public record Figures(
             long reads,
@@ -40,7 +45,24 @@ public record CacheResult(
             Map<String, Long> failures,
             long allowed,
             Part part,
-            long fromReplica) {
+            long fromReplica,
+            long excused,
+            long nearHits,
+            long refreshes,
+            long refused) {
+
+        /** Without excused reads, near hits, refreshes and refusals. */
+        public Figures(
+                long reads,
+                double hits,
+                double calmHits,
+                long commits,
+                Map<String, Long> failures,
+                long allowed,
+                Part part,
+                long fromReplica) {
+            this(reads, hits, calmHits, commits, failures, allowed, part, fromReplica, 0, 0, 0, 0);
+        }
 
         /** Without reads from a replica. */
         public Figures(

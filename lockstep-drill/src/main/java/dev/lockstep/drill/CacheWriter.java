@@ -9,15 +9,20 @@ import dev.lockstep.drill.DatabaseWorkload.Transaction;
 import dev.lockstep.drill.RecoveryChecker.Span;
 import java.sql.Connection;
 import java.sql.SQLException;
-import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 
-/** Changes rows behind a cache in transactions, some of which fail on purpose, and records the commits. Used by one thread. */
-final class CacheWriter implements CacheRun.Member {
+/**
+ * Changes rows behind a cache in transactions, some of which fail on purpose, and records the commits. One thread writes. Any thread
+ * may ask for the records, which are true even while that one is stuck.
+ */
+final class CacheWriter {
     private static final long RETRY_MILLIS = 100;
 
     private final Caching caching;
@@ -33,10 +38,12 @@ final class CacheWriter implements CacheRun.Member {
     private final DatabaseWorkload workload;
     private final CacheRun.Tally tally;
     private final LongSupplier clock;
-    private final List<Commit> commits = new ArrayList<>();
-    private final List<Part> parts = new ArrayList<>();
-    private final List<Failure> failures = new ArrayList<>();
-    private final List<Span> transactions = new ArrayList<>();
+    /** By the number of their transaction. */
+    private final Map<Long, List<Commit>> commits = new ConcurrentHashMap<>();
+
+    private final List<Part> parts = new CopyOnWriteArrayList<>();
+    private final List<Span> transactions = new CopyOnWriteArrayList<>();
+    private final AtomicLong finished = new AtomicLong();
 
     CacheWriter(
             Caching caching,
@@ -57,22 +64,19 @@ final class CacheWriter implements CacheRun.Member {
         this.clock = clock;
     }
 
-    @Override
-    public void act() throws InterruptedException {
+    /** Runs the next transaction, and repeats it until it goes as planned. */
+    void write() throws InterruptedException {
         Transaction plan = workload.transaction();
         long from = clock.getAsLong();
-        long to = CacheHistory.NEVER;
-        try {
-            while (!attempt(plan)) {
-                if (stopped.getAsBoolean()) {
-                    return;
-                }
-                TimeUnit.MILLISECONDS.sleep(RETRY_MILLIS);
+        transactions.add(new Span(from, CacheHistory.NEVER));
+        while (!attempt(plan)) {
+            if (stopped.getAsBoolean()) {
+                return;
             }
-            to = clock.getAsLong();
-        } finally {
-            transactions.add(new Span(from, to));
+            TimeUnit.MILLISECONDS.sleep(RETRY_MILLIS);
         }
+        transactions.set(transactions.size() - 1, new Span(from, clock.getAsLong()));
+        finished.incrementAndGet();
     }
 
     /** Returns whether the transaction went as planned. */
@@ -91,15 +95,14 @@ final class CacheWriter implements CacheRun.Member {
                 throw e;
             }
         } catch (Exception e) {
-            failures.add(new Failure(clock.getAsLong(), CacheRun.reason(e), false));
-            tally.failed().increment();
+            tally.fail(new Failure(clock.getAsLong(), CacheRun.reason(e), false));
             return false;
         }
     }
 
     /** Returns whether the transaction was committed. */
     private boolean transact(Connection own, Transaction plan) throws Exception {
-        long writer = tally.transactions().incrementAndGet();
+        long writer = tally.transactions().addAndGet(DatabaseWorkload.PODS);
         Map<Integer, RowVersion> made = items.change(own, plan.changed().rows(), writer);
         TimeUnit.MILLISECONDS.sleep(plan.workMillis());
         long from = clock.getAsLong();
@@ -111,23 +114,24 @@ final class CacheWriter implements CacheRun.Member {
             return false;
         }
         long invoked = clock.getAsLong();
-        long ended = CacheHistory.NEVER;
-        long told = CacheHistory.NEVER;
-        try {
-            own.commit();
-            ended = clock.getAsLong();
-            if (plan.end() == End.DONE) {
-                own.close();
-                caching.afterCommit(plan.changed());
-                told = clock.getAsLong();
-                parts.add(new Part(from, held + told - ended));
-            }
-        } finally {
-            for (Map.Entry<Integer, RowVersion> one : made.entrySet()) {
-                commits.add(new Commit(one.getKey(), one.getValue(), invoked, ended, told));
-            }
+        commits.put(writer, committed(made, invoked, CacheHistory.NEVER, CacheHistory.NEVER));
+        own.commit();
+        long ended = clock.getAsLong();
+        commits.put(writer, committed(made, invoked, ended, CacheHistory.NEVER));
+        if (plan.end() == End.DONE) {
+            own.close();
+            caching.afterCommit(plan.changed());
+            long told = clock.getAsLong();
+            commits.put(writer, committed(made, invoked, ended, told));
+            parts.add(new Part(from, held + told - ended));
         }
         return true;
+    }
+
+    private static List<Commit> committed(Map<Integer, RowVersion> made, long invoked, long ended, long told) {
+        return made.entrySet().stream()
+                .map(one -> new Commit(one.getKey(), one.getValue(), invoked, ended, told))
+                .toList();
     }
 
     /** Drops the connection as if the process had died. The database notices and rolls back. */
@@ -140,23 +144,21 @@ final class CacheWriter implements CacheRun.Member {
         }
     }
 
-    /** Read this only after the writer's thread has ended. */
-    RecoveryChecker.Work work() {
-        return new RecoveryChecker.Work(transactions);
+    /** How many transactions have gone as planned. */
+    long finished() {
+        return finished.get();
     }
 
-    /** Read this only after the writer's thread has ended. */
+    RecoveryChecker.Work work() {
+        return new RecoveryChecker.Work(List.copyOf(transactions));
+    }
+
     List<Commit> commits() {
-        return commits;
+        return commits.values().stream().flatMap(List::stream).toList();
     }
 
     /** How long the cache held up each transaction that was done. */
     List<Part> parts() {
-        return parts;
-    }
-
-    @Override
-    public List<Failure> failures() {
-        return failures;
+        return List.copyOf(parts);
     }
 }

@@ -1,7 +1,10 @@
 package dev.lockstep.drill;
 
 import dev.lockstep.readthrough.Agreement;
+import java.io.Serializable;
+import java.util.Arrays;
 import java.util.List;
+import java.util.stream.Stream;
 
 /**
  * A cache under test.
@@ -11,17 +14,22 @@ import java.util.List;
  * @param settings its settings, one line each
  */
 record CachedSubject(
-        String name, Promise promise, boolean isControl, List<String> settings, Caching.Connector connector) {
+        String name, Promise promise, boolean isControl, List<String> settings, Caching.Connector connector)
+        implements Serializable {
 
     /** From when on a read must see a commit. */
     enum Promise {
         /** From when the commit has returned. */
         SINCE_COMMIT,
-        /** From when the writer has notified the cache. */
+        /** From when the writer has notified the cache, and the lease of a near cache has run out. */
         SINCE_TOLD;
 
         long since(CacheHistory.Commit commit) {
-            return this == SINCE_COMMIT ? commit.ended() : commit.told();
+            if (this == SINCE_COMMIT) {
+                return commit.ended();
+            }
+            boolean leased = commit.told() != CacheHistory.NEVER && CacheKind.of(commit.row()) == CacheKind.NEAR;
+            return commit.told() + (leased ? CacheKind.LEASE.toNanos() : 0);
         }
     }
 
@@ -41,13 +49,13 @@ record CachedSubject(
                         NEVER_OLDER,
                         Promise.SINCE_COMMIT,
                         false,
-                        List.of("changing(…) before the commit", spec(Agreement.NEVER_OLDER)),
+                        settings("Changes.beforeCommit(…) before the commit", Agreement.NEVER_OLDER),
                         setup -> LockstepCaching.connect(setup, Agreement.NEVER_OLDER)),
                 new CachedSubject(
                         SOON_EQUAL,
                         Promise.SINCE_TOLD,
                         false,
-                        List.of("changed(…) after the commit", spec(Agreement.SOON_EQUAL)),
+                        settings("Changes.afterCommit() after the commit", Agreement.SOON_EQUAL),
                         setup -> LockstepCaching.connect(setup, Agreement.SOON_EQUAL)),
                 new CachedSubject(
                         EVICT,
@@ -70,8 +78,10 @@ record CachedSubject(
                         setup -> new UsualCaching(setup, true)));
     }
 
-    private static String spec(Agreement agreement) {
-        return LockstepCaching.spec(agreement).toString();
+    private static List<String> settings(String writer, Agreement agreement) {
+        Stream<String> caches = Arrays.stream(CacheKind.values())
+                .map(kind -> kind.among(Items.ALL).size() + " rows: " + LockstepCaching.spec(agreement, kind));
+        return Stream.concat(Stream.of(writer), caches).toList();
     }
 
     private static String lettuce() {

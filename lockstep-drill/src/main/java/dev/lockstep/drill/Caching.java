@@ -1,6 +1,8 @@
 package dev.lockstep.drill;
 
 import dev.lockstep.readthrough.Loader;
+import io.lettuce.core.api.sync.RedisCommands;
+import java.io.Serializable;
 import java.sql.Connection;
 import java.util.List;
 import java.util.Map;
@@ -8,7 +10,7 @@ import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
 
 /** One way to keep a cache beside a database, as one process of an application does it. Thread-safe. */
-interface Caching extends AutoCloseable {
+interface Caching {
 
     /**
      * What one application process is configured with.
@@ -27,8 +29,8 @@ interface Caching extends AutoCloseable {
             Loader<Integer, String> loader,
             @Nullable OlderRelease older) {}
 
-    /** Starts a process. */
-    interface Connector {
+    /** Starts a process's part of a cache. The drill sends it to its pods. */
+    interface Connector extends Serializable {
         Caching connect(ProcessSetup setup) throws Exception;
     }
 
@@ -45,9 +47,23 @@ interface Caching extends AutoCloseable {
         }
     }
 
+    /**
+     * What a cache has counted until now.
+     *
+     * @param hits rows that Redis or a near cache answered
+     */
+    record Counts(long hits, long nearHits, long refreshes) implements Serializable {
+        static final Counts NONE = new Counts(0, 0, 0);
+
+        Counts plus(Counts other) {
+            return new Counts(hits + other.hits, nearHits + other.nearHits, refreshes + other.refreshes);
+        }
+    }
+
     @Nullable
     String get(int row) throws Exception;
 
+    /** The rows are all of one {@link CacheKind}. */
     Map<Integer, String> getAll(List<Integer> rows) throws Exception;
 
     /** Runs just before a commit. */
@@ -56,12 +72,18 @@ interface Caching extends AutoCloseable {
     /** Runs just after a commit. */
     void afterCommit(Changed changed) throws Exception;
 
-    /** How many rows were answered from Redis until now. */
-    long hits();
+    Counts counts() throws Exception;
+
+    /** How often the cache says that it has returned a replica's answer. */
+    default long replicaAnswers() {
+        return 0;
+    }
+
+    /** The connection on which the cache repeats the notifications that a failover has lost. */
+    default RedisCommands<String, String> redis() throws Exception {
+        throw new UnsupportedOperationException("This cache repeats no notifications");
+    }
 
     /** Returns when nothing is left to do after the last commit. */
     default void settle() throws InterruptedException {}
-
-    @Override
-    void close();
 }

@@ -1,9 +1,12 @@
 package dev.lockstep.drill;
 
+import dev.lockstep.drill.RecoveryChecker.Span;
 import dev.lockstep.local.LocalServer;
 import io.lettuce.core.cluster.SlotHash;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Arrays;
+import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
@@ -11,27 +14,29 @@ import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 
 /**
- * A drill of caches beside a database, in which both the database and the Redis servers fail. Four caches run at once: two of
- * Lockstep's and two controls. Judges find where a cache and the database disagreed, and whether writers recovered from a database
- * fault about as soon as writers without a cache.
+ * A drill of caches beside a database, in which the database, the Redis servers and the application's processes fail. Four caches run
+ * at once: two of Lockstep's and two controls. Judges find where a cache and the database disagreed, and whether writers came back
+ * after the faults. How soon they did is only measured.
  *
  * <pre>{@code
  * DatabaseResult result = new DatabaseDrill(DatabaseDrillSettings.random(DrillSettings.Topology.SENTINEL, 7)).run();
  * DatabaseReport.write(result, Path.of("report.html"));
  * }</pre>
  *
- * <p>Each run starts servers of its own on 127.0.0.1 and leaves nothing behind. Not thread-safe.
+ * <p>Each run starts servers of its own on 127.0.0.1 and two JVMs with this one's class path, and leaves nothing behind. Not thread-safe.
  */
 public final class DatabaseDrill {
     private static final long SAMPLE_NANOS = 100_000_000;
 
-    /** Longer than any delayed work that began before the last call. */
-    private static final long QUIET_MILLIS = 1_500;
+    /** How long the drill waits for the writers without a cache, before it gives up without a verdict. */
+    private static final Duration LONGEST_COMEBACK = Duration.ofMinutes(3);
 
     private final DatabaseDrillSettings settings;
     private final List<CachedSubject> subjects;
@@ -66,98 +71,162 @@ public final class DatabaseDrill {
         LoggerFactory.getILoggerFactory(); // SLF4J warns if two threads initialize it at once
         CompletableFuture<DrillDatabase> starting =
                 CompletableFuture.supplyAsync(() -> DrillDatabase.start(settings.database(), subjects.size() + 1));
-        try (Execution execution = new Execution()) {
-            return execution.play(Waiter.join(starting));
+        try (DrilledServers servers =
+                        DrilledServers.start(settings.topology(), settings.serverBin(), System::nanoTime, listener);
+                Execution execution = new Execution(servers, Waiter.join(starting))) {
+            return execution.play();
         } finally {
             starting.thenAccept(DrillDatabase::close).exceptionally(e -> null).join();
         }
     }
 
-    /** The servers, the caches and the faults of one run. */
+    /** The pods and the faults of one run. */
     private final class Execution implements AutoCloseable {
-        private final DrilledServers servers =
-                DrilledServers.start(settings.topology(), settings.serverBin(), System::nanoTime, listener);
-        private final List<CacheRun> runs = new ArrayList<>();
-        /** The runs of the caches, and last the writers without a cache. */
-        private final List<CacheRun> all = new ArrayList<>();
+        private final DrilledServers servers;
+        private final DrillDatabase database;
+        private final boolean hasOlder = settings.database().olderRelease() != null;
+        private final Pods pods = new Pods(subjects, hasOlder);
+        private final Schedule schedule = settings.delayedSchedule();
+        private final DatabaseStriker striker;
+        private final PodStriker podStriker;
+        /** By the number of the cache. */
+        private final int[] goneWriters = new int[subjects.size()];
 
-        private final List<KeyDeleter> deleters = new ArrayList<>();
+        private @Nullable String problem;
         private long sampled;
-        private String version = "";
 
-        DatabaseResult play(DrillDatabase database) throws InterruptedException {
-            listener.onPhase("connecting caches");
-            String redis = servers.deployment().uri();
-            for (int i = 0; i < subjects.size(); i++) {
-                runs.add(new CacheRun(subjects.get(i), i, database, servers::now));
-            }
-            CacheRun plain = new CacheRun(CachedSubject.NONE, subjects.size(), database, servers::now);
-            all.addAll(runs);
-            all.add(plain);
-            for (CacheRun run : all) {
-                connect(run, redis);
-            }
-            version = database.version();
-            KeyDeleter deleter = new KeyDeleter(
-                    redis,
-                    subjects.stream().map(CachedSubject::prefix).toList(),
-                    new DatabaseWorkload(settings.seed(), -1),
-                    servers::now);
-            deleters.add(deleter);
-            listener.onPhase("running");
-            servers.startClock();
-            all.forEach(CacheRun::start);
-            deleter.start();
-            Schedule schedule = settings.schedule();
-            FaultLoop faults = servers.faults(schedule, keySlots(), runs.get(0)::answered);
-            long calmNanos = DatabaseWorkload.CALM.toNanos();
-            DatabaseStriker striker = new DatabaseStriker(
+        Execution(DrilledServers servers, DrillDatabase database) {
+            this.servers = servers;
+            this.database = database;
+            striker = new DatabaseStriker(
                     settings,
                     fault -> {
-                        database.suffer(fault);
-                        plain.hurry();
-                        ours().forEach(CacheRun::hurry);
+                        database.suffer(fault, settings.seed(), servers::now);
+                        pods.hurry();
                     },
                     servers::now,
                     listener);
-            try (striker) {
-                Runnable look = () -> {
-                    striker.tick(faults.windows(servers.now()), faults.isDone());
-                    look(Math.max(servers.now(), schedule.length().toNanos()) + calmNanos);
-                };
-                servers.strike(faults, schedule.length(), look);
-                while (!striker.isDone()) {
-                    servers.strike(faults, Duration.ofNanos(servers.now() + SAMPLE_NANOS), look);
+            podStriker = new PodStriker(settings, this::strikePod, servers::now, listener);
+        }
+
+        private Runnable strikePod(DatabaseFault kind, int pod) {
+            return switch (kind) {
+                case STOP_POD -> pods.get(pod).stop();
+                case CUT_POD_REDIS ->
+                    new RedisCut(servers.deployment(), pods.get(pod).pid())::heal;
+                case CUT_POD_DATABASE -> {
+                    database.route(pod).cut();
+                    yield database.route(pod)::heal;
                 }
+                default -> throw new IllegalArgumentException(kind.id() + " is a fault of the database");
+            };
+        }
+
+        DatabaseResult play() throws InterruptedException {
+            listener.onPhase("connecting caches");
+            String redis = servers.deployment().uri();
+            pods.connect(database, redis, settings.seed());
+            String version = database.version();
+            Set<Integer> keySlots = keySlots();
+            FaultLoop faults = servers.faults(schedule, keySlots, pods::answered);
+            long calm;
+            long end;
+            try (KeyDeleter deleter = new KeyDeleter(
+                    redis,
+                    subjects.stream().map(CachedSubject::prefix).toList(),
+                    new DatabaseWorkload(settings.seed(), -1),
+                    servers::now)) {
+                listener.onPhase("running");
+                servers.startClock();
+                pods.start(servers.origin(), tags(keySlots));
+                deleter.start();
+                strike(faults);
+                calm = servers.now();
+                runUntil(faults, () -> servers.now() >= calm + DatabaseWorkload.CALM.toNanos());
+                deleter.stop();
+                end = servers.now();
             }
-            long calm = servers.now();
-            servers.strike(faults, Duration.ofNanos(calm + calmNanos), () -> look(calm + calmNanos));
-            all.forEach(CacheRun::stop);
-            deleter.stop();
-            long end = servers.now();
             servers.recover(faults);
             listener.onPhase("waiting until all is quiet");
-            for (CacheRun run : all) {
-                run.settle();
-            }
-            TimeUnit.MILLISECONDS.sleep(QUIET_MILLIS);
+            pods.finish();
             listener.onPhase("judging");
-            return result(faults, striker, plain, calm, end);
+            return result(faults, version, calm, end);
         }
 
-        private Stream<CacheRun> ours() {
-            return runs.stream().filter(run -> !run.subject().isControl());
-        }
-
-        private void connect(CacheRun run, String redis) throws InterruptedException {
-            try {
-                run.connect(redis, settings.seed());
-            } catch (InterruptedException | RuntimeException e) {
-                throw e;
-            } catch (Exception e) {
-                throw new IllegalStateException(
-                        "The cache \"" + run.subject().name() + "\" cannot begin: " + e.getMessage(), e);
+        /** Returns when all faults are over, and the writers are back or gone. */
+        private void strike(FaultLoop faults) throws InterruptedException {
+            runUntil(
+                    faults,
+                    () -> servers.now() >= schedule.length().toNanos() && podStriker.isDone() && striker.isIdle());
+            while (awaitWriters(faults) && striker.hasAlone()) {
+                runUntil(faults, striker::isRested);
+                striker.beginAlone();
+                runUntil(faults, striker::isIdle);
             }
+        }
+
+        /**
+         * Returns whether all writers of Lockstep's caches have come back. The next fault waits for that, since it might free a writer
+         * that is stuck.
+         */
+        private boolean awaitWriters(FaultLoop faults) throws InterruptedException {
+            if (faults.problem() != null || striker.problem() != null) {
+                return false; // a fault that was not healed may hold up any writer
+            }
+            int plain = subjects.size();
+            long from = servers.now();
+            for (Map.Entry<Integer, Comeback> one : comebacks().entrySet()) {
+                int cache = one.getKey();
+                Comeback comeback = one.getValue();
+                runUntil(
+                        faults,
+                        () -> comeback.missing(pods.finished(cache)) == 0
+                                || comeback.isOver(pods.finished(plain))
+                                || servers.now() > from + LONGEST_COMEBACK.toNanos());
+                int missing = comeback.missing(pods.finished(cache));
+                if (comeback.isOver(pods.finished(plain))) {
+                    goneWriters[cache] = missing;
+                } else if (missing > 0) {
+                    problem = "Even the writers without a cache were not back after "
+                            + DrillSettings.text(LONGEST_COMEBACK);
+                }
+            }
+            if (striker.hasAlone()) {
+                runUntil(
+                        faults, () -> servers.now() > from + RecoveryChecker.ALLOWED); // or the next fault is not alone
+            }
+            return problem == null && Arrays.stream(goneWriters).sum() == 0;
+        }
+
+        private Map<Integer, Comeback> comebacks() {
+            Map<Integer, Comeback> all = new LinkedHashMap<>();
+            ours().forEach(cache -> all.put(cache, new Comeback(pods.finished(cache), pods.finished(subjects.size()))));
+            return all;
+        }
+
+        /** The numbers of Lockstep's caches. */
+        private IntStream ours() {
+            return IntStream.range(0, subjects.size())
+                    .filter(cache -> !subjects.get(cache).isControl());
+        }
+
+        /** Goes on with the faults that are due, until the condition holds and those of Redis are over. */
+        private void runUntil(FaultLoop faults, BooleanSupplier condition) throws InterruptedException {
+            while (!faults.isDone() || !condition.getAsBoolean()) {
+                servers.strike(faults, Duration.ofNanos(servers.now() + SAMPLE_NANOS), () -> look(faults));
+            }
+        }
+
+        private void look(FaultLoop faults) {
+            podStriker.tick();
+            striker.tick(faults.windows(servers.now()), faults.isDone());
+            long now = servers.now();
+            if (now - sampled >= SAMPLE_NANOS) {
+                sampled = now;
+                pods.sample(now);
+            }
+            long length = Math.max(now, schedule.length().toNanos()) + DatabaseWorkload.CALM.toNanos();
+            servers.reportProgress(length, pods::since);
         }
 
         /** Asks the servers for their keys, so that a cache's bookkeeping keys move too. */
@@ -171,41 +240,55 @@ public final class DatabaseDrill {
             return slots;
         }
 
-        private void look(long length) {
-            long now = servers.now();
-            if (now - sampled >= SAMPLE_NANOS) {
-                sampled = now;
-                runs.forEach(CacheRun::sample);
-            }
-            servers.reportProgress(
-                    length, since -> runs.stream().map(run -> run.since(since)).toList());
+        /** For each shard, a hash tag whose slot is too far from all keys to be moved with them. */
+        private List<String> tags(Set<Integer> keySlots) {
+            return IntStream.range(0, servers.observed().count())
+                    .mapToObj(servers.placement()::ownedBy)
+                    .map(owned -> Stream.iterate(0, i -> i + 1)
+                            .map(i -> "probe" + i)
+                            .filter(tag -> owned.get(SlotHash.getSlot(tag)))
+                            .filter(tag -> keySlots.stream()
+                                    .allMatch(slot -> Math.abs(slot - SlotHash.getSlot(tag)) > SlotMover.AROUND))
+                            .findFirst()
+                            .orElseThrow())
+                    .toList();
         }
 
-        private DatabaseResult result(FaultLoop faults, DatabaseStriker striker, CacheRun plain, long calm, long end) {
+        private DatabaseResult result(FaultLoop faults, String version, long calm, long end) {
             List<FaultWindow> windows = faults.windows(end);
-            String problem = faults.problem() != null || servers.isWhole()
-                    ? faults.problem()
+            List<PodFault> podFaults = Stream.concat(podStriker.faults().stream(), database.staleAddresses().stream())
+                    .sorted(Comparator.comparingLong(PodFault::fromNanos))
+                    .toList();
+            List<DatabaseOutage> outages = outages(windows, podFaults, end);
+            String broken = servers.isWhole()
+                    ? null
                     : "The servers were not whole when all was quiet, so that the caches could not be read";
-            Map<String, List<RecoveryChecker.Work>> work = new LinkedHashMap<>();
-            ours().forEach(run -> work.put(run.subject().name(), run.work()));
-            List<DatabaseOutage> outages = RecoveryChecker.check(striker.strikes(), windows, plain.work(), work, end);
             List<CacheResult> caches = new ArrayList<>();
-            for (CacheRun run : runs) {
-                String first = Stream.of(problem, striker.problem(), run.problem())
+            for (int cache = 0; cache < subjects.size(); cache++) {
+                CachedSubject subject = subjects.get(cache);
+                String first = Stream.of(faults.problem(), broken, striker.problem(), problem, pods.problem(cache))
                         .filter(Objects::nonNull)
                         .findFirst()
                         .orElse(null);
                 caches.add(CacheJudge.judge(
-                        run.subject(),
-                        run.history(),
+                        subject,
+                        pods.history(cache, database.stored(cache)),
                         new CacheJudge.Conditions(
-                                windows, calm, end, servers.observed().changes(), first, outages)));
+                                windows,
+                                calm,
+                                end,
+                                servers.failovers(),
+                                first,
+                                outages,
+                                podFaults,
+                                hasOlder && !subject.isControl() ? Pods.OLDER : ReplicaExcuse.NO_POD,
+                                goneWriters[cache])));
             }
             List<String> running = new ArrayList<>(servers.description());
             running.add(1, version);
             running.add("the database has a replica that follows two seconds behind");
-            if (settings.database().olderRelease() != null) {
-                running.add("the tables and one process of each of Lockstep's caches are of "
+            if (hasOlder) {
+                running.add("the tables, and Lockstep's caches in pod " + Pods.OLDER + ", are of "
                         + settings.database().olderRelease());
             }
             return new DatabaseResult(
@@ -217,14 +300,26 @@ public final class DatabaseDrill {
                     windows,
                     servers.observed().lanes(end),
                     caches,
-                    outages);
+                    outages,
+                    podFaults);
+        }
+
+        private List<DatabaseOutage> outages(List<FaultWindow> ofRedis, List<PodFault> ofPods, long end) {
+            List<Span> others = Stream.concat(
+                            ofRedis.stream().map(fault -> new Span(fault.fromNanos(), fault.settledNanos())),
+                            ofPods.stream().map(fault -> new Span(fault.fromNanos(), fault.healedNanos())))
+                    .toList();
+            Map<String, List<RecoveryChecker.Work>> work = new LinkedHashMap<>();
+            ours().forEach(cache -> work.put(subjects.get(cache).name(), pods.work(cache)));
+            return RecoveryChecker.check(striker.strikes(), others, pods.work(subjects.size()), work, end);
         }
 
         @Override
         public void close() {
-            deleters.forEach(KeyDeleter::close);
-            all.forEach(CacheRun::close);
-            servers.close();
+            try (pods;
+                    striker) {
+                podStriker.close();
+            }
         }
     }
 }

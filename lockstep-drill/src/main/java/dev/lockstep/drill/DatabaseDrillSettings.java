@@ -91,6 +91,17 @@ public record DatabaseDrillSettings(
         return Schedule.losingWrites(topology, seed, duration, faults);
     }
 
+    /** The faults of Redis as they are carried out: after the first fault of a pod. */
+    Schedule delayedSchedule() {
+        Duration opening = PodStriker.opening(this);
+        Schedule drawn = schedule();
+        return new Schedule(
+                drawn.steps().stream()
+                        .map(step -> new Schedule.Step(step.at().plus(opening), step.fault()))
+                        .toList(),
+                drawn.length().plus(opening));
+    }
+
     /** The command line that runs the same drill again. */
     public String command() {
         StringBuilder command = new StringBuilder("lockstep drill --workload database");

@@ -7,7 +7,7 @@ import java.util.Set;
 import java.util.stream.Collectors;
 
 /**
- * What a drill does to the database behind its caches.
+ * What a drill does to the database behind its caches, or to one of the processes that use them, its <em>pods</em>.
  *
  * <p>Later releases may add to this type, so a {@code switch} over it needs a {@code default}.
  */
@@ -17,7 +17,19 @@ public enum DatabaseFault {
     /** The primary crashes and starts again. */
     RESTART,
     /** The replica gets every commit and is promoted; the old primary follows it two seconds behind. */
-    SWITCHOVER;
+    SWITCHOVER,
+    /** After each {@link #SWITCHOVER}, one pod's address leads to the old primary for some seconds more. Not behind Pgpool-II. */
+    STALE_ADDRESS,
+    /** One pod is stopped for some seconds. */
+    STOP_POD,
+    /** No bytes pass between one pod and Redis for some seconds. */
+    CUT_POD_REDIS,
+    /** No bytes pass between one pod and the database for some seconds. */
+    CUT_POD_DATABASE;
+
+    boolean strikesAllPods() {
+        return this == END_CONNECTIONS || this == RESTART || this == SWITCHOVER;
+    }
 
     /** Its name on the command line, such as {@code end-connections}. */
     public String id() {
@@ -50,6 +62,10 @@ public enum DatabaseFault {
             case END_CONNECTIONS -> "database's connections ended";
             case RESTART -> "database restarted";
             case SWITCHOVER -> "database switched over";
+            case STALE_ADDRESS -> "led to the former primary of the database";
+            case STOP_POD -> "stopped";
+            case CUT_POD_REDIS -> "cut off from Redis";
+            case CUT_POD_DATABASE -> "cut off from the database";
         };
     }
 }

@@ -9,7 +9,8 @@ import java.util.Map;
  *
  * @param healedNanos when the database accepted writes again
  * @param withoutCacheNanos when the writers without a cache were back
- * @param dueNanos when the writers with a cache had to be back: two seconds later, or two seconds after a fault that intervened
+ * @param dueNanos when the writers with a cache should be back on an idle machine: two seconds later, or two seconds after a fault
+ *     that intervened. The verdict does not depend on it
  * @param backNanos when the writers of each of Lockstep's caches were back, by its name
  */
 public record DatabaseOutage(
@@ -27,12 +28,12 @@ public record DatabaseOutage(
         backNanos = Collections.unmodifiableMap(new LinkedHashMap<>(backNanos));
     }
 
-    /** Whether no other fault postponed the time at which writers had to be back. */
+    /** Whether no other fault postponed the time at which writers were due. */
     public boolean isAlone() {
         return dueNanos - withoutCacheNanos == RecoveryChecker.ALLOWED;
     }
 
-    /** Whether the writers of this cache were back too late. */
+    /** Whether the writers of this cache were back later than they were due. */
     public boolean isLate(String cache) {
         return backNanos.getOrDefault(cache, 0L) > dueNanos;
     }

@@ -15,10 +15,10 @@ public final class DatabaseReport {
 
     private static final String MEANING =
             "VALID: the cache agreed with the database as it promises, and the drill saw enough to say so. INVALID: it did not,"
-                    + " evidence below. UNKNOWN: nothing of that was seen, but not enough else either, or the cache may have"
+                    + " or writers did not come back at all; evidence below. UNKNOWN: nothing of that was seen, but not enough else either, or the cache may have"
                     + " kept its promise by refusing. \"never older\" promises that a read sees every commit that had ended"
-                    + " before it began; \"soon equal\" that it does once the writer has told the cache, but for a moment after a"
-                    + " failover that has lost it, and nothing if the writer dies before. The controls promise nothing: they are judged as \"never older\" is, for comparison.";
+                    + " before it began; \"soon equal\" that it does once the writer has told the cache, but not between a"
+                    + " failover that has lost that and each pod's first reply from the new primary, and nothing if the writer dies before. The controls promise nothing: they are judged as \"never older\" is, for comparison.";
 
     private static final String REPEAT =
             "The seed decides the schedule of faults, and what each thread does one after the other. Servers and threads keep"
@@ -26,13 +26,17 @@ public final class DatabaseReport {
 
     private static final Map<String, String> MEANINGS = Map.of(
             DatabaseResult.BACK,
-            "The most after a fault of the database that came alone; 2 s are allowed. Writers are back when each has"
+            "The most after a fault of the database that came alone, or after which they were late. It should be under 2 s on an idle machine, and is no part of the verdict. Writers are back when each has"
                     + " finished two transactions and none stalls afterwards.",
+            DatabaseResult.REFUSED,
+            "Transactions that failed although those 2 s were over. No part of the verdict.",
             DatabaseResult.FROM_REPLICA,
-            "The caller's own load went to a replica, and may be old as without a cache. An old value out of Redis is an old read.",
+            "The caller's own load went to a replica. Such a read is judged like all others.",
+            DatabaseResult.EXCUSED,
+            "Not among the old reads: an older release returned it, or \"soon equal\" counted it while its pod could reach only the replica.",
             DatabaseResult.ALLOWED,
-            "Older than a commit that had ended before the read began, but the cache had not been told yet, or a failover had"
-                    + " just lost it.",
+            "Older than a commit that had ended before the read began, but the cache had not been told yet, a near cache's"
+                    + " lease had not run out, or a failover had just lost the notification.",
             DatabaseResult.PART,
             "What the cache does before a commit and after it. Waits for locks of the application's rows are not in it.");
 
@@ -134,9 +138,19 @@ public final class DatabaseReport {
                     "times count from the end of each",
                     result.outages().stream().map(DatabaseOutage::text).toList());
         }
+        if (!result.podFaults().isEmpty()) {
+            list(
+                    text,
+                    " open",
+                    "Faults of single pods",
+                    "",
+                    result.podFaults().stream().map(PodFault::text).toList());
+        }
         for (CacheResult cache : result.caches()) {
             if (cache.verdict().kind() == Verdict.Kind.UNKNOWN) {
                 list(text, " open", cache.name(), "not known", cache.verdict().reasons());
+            } else if (cache.verdict().kind() == Verdict.Kind.INVALID && !cache.isControl()) {
+                list(text, " open", cache.name(), "broken", cache.verdict().reasons());
             }
             for (Disagreement.Finding finding : cache.findings()) {
                 int count = finding.found().size();

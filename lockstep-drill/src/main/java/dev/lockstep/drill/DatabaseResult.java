@@ -17,6 +17,7 @@ import java.util.stream.Collectors;
  * @param failovers how often another node became primary
  * @param caches Lockstep's caches, and then the controls
  * @param outages the faults of the database; {@code faults} has those of Redis
+ * @param podFaults the faults that struck one pod alone
  */
 public record DatabaseResult(
         DatabaseDrillSettings settings,
@@ -27,7 +28,8 @@ public record DatabaseResult(
         List<FaultWindow> faults,
         List<NodeLane> nodes,
         List<CacheResult> caches,
-        List<DatabaseOutage> outages) {
+        List<DatabaseOutage> outages,
+        List<PodFault> podFaults) {
 
     /** The title of the row that shows {@link CacheResult.Figures#allowed}. */
     static final String ALLOWED = "old reads that are allowed";
@@ -39,6 +41,8 @@ public record DatabaseResult(
     private static final int EVIDENCE_SHOWN = 5;
 
     static final String FROM_REPLICA = "  from a replica of the database";
+    static final String EXCUSED = "    old, and excused";
+    static final String REFUSED = "  transactions refused after that";
     static final String BACK = "writers back later than without a cache";
 
     /** The title of the rows that {@link CacheResult.Part} fills. */
@@ -51,6 +55,21 @@ public record DatabaseResult(
         nodes = List.copyOf(nodes);
         caches = List.copyOf(caches);
         outages = List.copyOf(outages);
+        podFaults = List.copyOf(podFaults);
+    }
+
+    /** Without faults of pods. */
+    public DatabaseResult(
+            DatabaseDrillSettings settings,
+            long lengthNanos,
+            List<String> servers,
+            List<String> load,
+            int failovers,
+            List<FaultWindow> faults,
+            List<NodeLane> nodes,
+            List<CacheResult> caches,
+            List<DatabaseOutage> outages) {
+        this(settings, lengthNanos, servers, load, failovers, faults, nodes, caches, outages, List.of());
     }
 
     /** Without faults of the database. */
@@ -103,9 +122,13 @@ public record DatabaseResult(
     }
 
     private String recovery() {
+        long late = outages.stream()
+                .filter(outage -> outage.backNanos().keySet().stream().anyMatch(outage::isLate))
+                .count();
         return outages.isEmpty()
                 ? ""
-                : " Writers were back in time after " + Headline.count(outages.size(), "fault") + " of the database.";
+                : " Writers came back after " + Headline.count(outages.size(), "fault") + " of the database"
+                        + (late == 0 ? "." : ", and were late after " + late + ".");
     }
 
     /** The longest extra delay of the cache's writers, over the faults that came alone and those after which they were late. */
@@ -146,13 +169,16 @@ public record DatabaseResult(
         for (Disagreement what : Disagreement.values()) {
             rows.add(VerdictTable.counts(what.title(), caches, cache -> found(cache, what)));
         }
-        rows.add(VerdictTable.row(
-                BACK, caches, this::later, cache -> outages.stream().anyMatch(outage -> outage.isLate(cache.name()))));
+        rows.add(VerdictTable.row(BACK, caches, this::later, cache -> false));
+        rows.add(plain(REFUSED, figures -> VerdictTable.number(figures.refused())));
         rows.add(plain(ALLOWED, figures -> VerdictTable.number(figures.allowed())));
         rows.add(plain("reads", figures -> VerdictTable.number(figures.reads())));
         rows.add(plain("  from Redis", figures -> percent(figures.hits())));
         rows.add(plain("  from Redis, outside of faults", figures -> percent(figures.calmHits())));
+        rows.add(plain("  from a near cache", figures -> VerdictTable.number(figures.nearHits())));
         rows.add(plain(FROM_REPLICA, figures -> VerdictTable.number(figures.fromReplica())));
+        rows.add(plain(EXCUSED, figures -> VerdictTable.number(figures.excused())));
+        rows.add(plain("values refreshed ahead", figures -> VerdictTable.number(figures.refreshes())));
         rows.add(plain("transactions committed", figures -> VerdictTable.number(figures.commits())));
         rows.add(plain("calls failed", figures -> VerdictTable.number(figures.failed())));
         rows.add(plain(PART, figures -> millis(figures.part().median())));
@@ -187,6 +213,7 @@ public record DatabaseResult(
         StringBuilder text = new StringBuilder(
                 VerdictTable.text(rows(), caches.stream().map(CacheResult::name).toList()));
         outages.forEach(outage -> text.append("  " + outage.text() + "\n"));
+        podFaults.forEach(fault -> text.append("  " + fault.text() + "\n"));
         for (CacheResult cache : caches) {
             cache.verdict()
                     .reasons()

@@ -5,14 +5,14 @@ import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Which database a drill of caches starts, what happens to it, and which caches share it.
+ * Which database a drill of caches starts, what happens to it and to the pods, and which caches share it.
  *
  * @param faults may be empty
  * @param databaseBin the server of MariaDB or MySQL; null for the bundled PostgreSQL
  * @param driver the jar of its JDBC driver; null if that is on the class path
  * @param pgpoolBin the Pgpool-II to run in front of PostgreSQL; null for none
- * @param olderRelease the {@code lockstep.jar} of an older release, which then makes the tables and runs one of the two processes of
- *     each of Lockstep's caches; null for none
+ * @param olderRelease the {@code lockstep.jar} of an older release, which then makes the tables and runs Lockstep's caches in one of
+ *     the two pods; null for none
  * @param controls whether the usual ways to evict run beside Lockstep's caches
  */
 public record DatabaseSetup(
@@ -34,6 +34,9 @@ public record DatabaseSetup(
         DrillSettings.require(
                 driver == null || databaseBin != null,
                 "the driver of PostgreSQL comes along; leave out --database-driver, or add --database-bin");
+        DrillSettings.require(
+                !faults.contains(DatabaseFault.STALE_ADDRESS) || faults.contains(DatabaseFault.SWITCHOVER),
+                "stale-address follows a switchover; add switchover to --database-faults");
         faults = Set.copyOf(faults);
     }
 

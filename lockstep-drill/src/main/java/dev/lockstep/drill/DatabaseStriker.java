@@ -16,14 +16,14 @@ import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Causes the faults of the database: one during every second fault of Redis, and two alone when those of Redis are over.
+ * Causes the faults of the database: one during every second fault of Redis, and two alone when all others are over.
  *
  * <p>The kinds take turns, so each drill meets all of them. Each fault runs in a thread of its own, because the drill's thread must
  * keep handling Redis.
  */
 final class DatabaseStriker implements AutoCloseable {
     private static final int ALONE = 2;
-    /** Longer than writers may take, so that the next fault does not excuse them. */
+    /** Longer than writers should take, so that the next fault does not hide that they are late. */
     private static final long PAUSE = 2 * RecoveryChecker.ALLOWED;
 
     /** A database fault that is due {@code nanos} after the Redis fault with this number has begun. */
@@ -39,7 +39,6 @@ final class DatabaseStriker implements AutoCloseable {
     private @Nullable String problem;
     private int alone;
     private long databaseQuiet;
-    private long redisQuiet;
 
     /** @param cause returns when the database accepts writes again */
     DatabaseStriker(
@@ -63,6 +62,7 @@ final class DatabaseStriker implements AutoCloseable {
     /** Any six consecutive seeds cover all orders of three kinds. */
     static List<DatabaseFault> order(Set<DatabaseFault> faults, long seed) {
         List<DatabaseFault> order = new ArrayList<>(new TreeSet<>(faults));
+        order.removeIf(fault -> !fault.strikesAllPods());
         Collections.rotate(order, Math.floorMod(seed, 6));
         if (Math.floorMod(seed, 6) >= 3) {
             Collections.reverse(order);
@@ -70,12 +70,9 @@ final class DatabaseStriker implements AutoCloseable {
         return order;
     }
 
-    /** Call this many times a second. */
+    /** Begins the faults that come beside those of Redis, and notes when a fault is over. Call this many times a second. */
     void tick(List<FaultWindow> ofRedis, boolean redisIsDone) {
         long now = clock.getAsLong();
-        if (!redisIsDone) {
-            redisQuiet = now + RecoveryChecker.ALLOWED;
-        }
         if (running != null) {
             databaseQuiet = now + PAUSE;
             if (running.isDone()) {
@@ -89,11 +86,28 @@ final class DatabaseStriker implements AutoCloseable {
                                     && now >= ofRedis.get(next.fault()).fromNanos() + next.nanos()))) {
                 beside.remove();
                 begin(now);
-            } else if (next == null && alone > 0 && now > redisQuiet) {
-                alone--;
-                begin(now);
             }
         }
+    }
+
+    /** Whether no fault is running, and none is left but those that come alone. */
+    boolean isIdle() {
+        return problem != null || (running == null && beside.isEmpty());
+    }
+
+    boolean hasAlone() {
+        return problem == null && alone > 0;
+    }
+
+    /** Whether the pause after the last fault is over. */
+    boolean isRested() {
+        return clock.getAsLong() >= databaseQuiet;
+    }
+
+    /** Begins the next of the faults that come alone. */
+    void beginAlone() {
+        alone--;
+        begin(clock.getAsLong());
     }
 
     private void begin(long now) {
@@ -105,12 +119,6 @@ final class DatabaseStriker implements AutoCloseable {
                     return new Strike(kind, now, clock.getAsLong());
                 },
                 task -> new Thread(task, "drill-database-fault").start());
-    }
-
-    /** Whether the last fault is over, and writers have had their time. */
-    boolean isDone() {
-        return problem != null
-                || (running == null && alone == 0 && clock.getAsLong() >= databaseQuiet - RecoveryChecker.ALLOWED);
     }
 
     /** The injected faults; empty if one failed, since that may have held up any writer. */

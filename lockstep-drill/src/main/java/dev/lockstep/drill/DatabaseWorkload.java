@@ -7,7 +7,7 @@ import java.util.TreeSet;
 
 /** Chooses a thread's next action on a cache and its database, from a seed alone. The size of the load is fixed. */
 final class DatabaseWorkload {
-    static final int PROCESSES = 2;
+    static final int PODS = 2;
     static final int READERS = 4;
     static final int WRITERS = 6;
     static final int CONNECTIONS = 5;
@@ -17,6 +17,9 @@ final class DatabaseWorkload {
 
     /** How long the caches are used after the last fault. Their speed is measured in this period, when the JVM is warm. */
     static final Duration CALM = Duration.ofSeconds(4);
+
+    /** One load in this many outlasts the second for which a process trusts the gate. */
+    private static final int SLOW_LOAD = 400;
 
     private static final int HOT = 8;
     private static final int TOGETHER = 10;
@@ -42,6 +45,7 @@ final class DatabaseWorkload {
     record Transaction(Caching.Changed changed, long workMillis, long commitMillis, End end) {}
 
     private final SplittableRandom random;
+    private int loads;
 
     /** @param number of the thread, another one for each */
     DatabaseWorkload(long seed, int number) {
@@ -52,16 +56,16 @@ final class DatabaseWorkload {
     static List<String> description() {
         return List.of(
                 Items.COUNT + " rows for each cache; every second read or write is of one of " + HOT,
-                PROCESSES + " processes for each cache, with clients of their own; each has " + READERS
+                PODS + " pods, which are JVMs; in each, every cache has a client of its own, " + READERS
                         + " readers and " + WRITERS + " writers on a HikariCP pool of " + CONNECTIONS + " connections",
                 "the same writers run without a cache, too; a writer repeats a transaction that fails",
-                READS_PER_SECOND + " reads per second and reader; 1 in 20 gets " + TOGETHER + " rows at once",
+                READS_PER_SECOND + " reads per second and reader; 1 in 20 gets up to " + TOGETHER + " rows at once",
                 TRANSACTIONS_PER_SECOND
                         + " transaction per second and writer, which takes up to 8 ms, 1 in 20 up to 150 ms;"
                         + " 1 in 5 changes several rows, 1 in 50 changes " + MANY + ", 1 in 50 clears the whole cache",
                 "1 in 5 commits comes up to 8 ms late; 1 in 25 writers loses the connection before the commit, and 1 in 25"
                         + " dies right after it",
-                "1 in 20 loads takes up to 30 ms longer, 1 in 400 up to 900 ms",
+                "1 in 20 loads takes up to 30 ms longer, 1 in " + SLOW_LOAD + " from 1.1 to 2 s",
                 DELETIONS_PER_SECOND + " keys per second are deleted by somebody else",
                 "all go on for " + CALM.toSeconds()
                         + " s after the last fault; figures \"outside of faults\" are of that time");
@@ -71,9 +75,13 @@ final class DatabaseWorkload {
         return random.nextBoolean() ? random.nextInt(HOT) : random.nextInt(Items.COUNT);
     }
 
-    /** The rows to read at once: usually one. */
+    /** The rows to read at once: usually one. They are all of one {@link CacheKind}. */
     List<Integer> rowsToRead() {
-        return random.nextInt(20) == 0 ? rows(TOGETHER) : List.of(row());
+        if (random.nextInt(20) != 0) {
+            return List.of(row());
+        }
+        List<Integer> rows = rows(TOGETHER);
+        return CacheKind.of(rows.get(random.nextInt(TOGETHER))).among(rows);
     }
 
     /** The rows are sorted, so that transactions cannot deadlock. */
@@ -98,13 +106,26 @@ final class DatabaseWorkload {
 
     /** The extra delay of a load after it has read its row. Several threads may call this. */
     synchronized long loadMillis() {
-        int luck = random.nextInt(400);
-        return luck == 0 ? 600 + random.nextInt(300) : luck <= 20 ? 1 + random.nextInt(30) : 0;
+        loads++;
+        if (loads % SLOW_LOAD == SLOW_LOAD / 2) {
+            return 1_100 + random.nextInt(900);
+        }
+        return random.nextInt(20) == 0 ? 1 + random.nextInt(30) : 0;
     }
 
     /** The delay between the start of a Redis fault and the start of a database fault. */
     long faultMillis() {
         return random.nextInt(2_000);
+    }
+
+    /** How long a fault of a pod lasts. */
+    Duration podFault() {
+        return Duration.ofMillis(2_000L + random.nextInt(2_000));
+    }
+
+    /** The time between two faults of pods. */
+    Duration podPause() {
+        return Duration.ofMillis(2_500L + random.nextInt(3_000));
     }
 
     int cache(int caches) {

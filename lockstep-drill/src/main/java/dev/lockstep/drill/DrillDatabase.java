@@ -1,6 +1,7 @@
 package dev.lockstep.drill;
 
 import dev.lockstep.localdatabase.DatabasePair;
+import dev.lockstep.localdatabase.DatabaseRoute;
 import dev.lockstep.readthrough.CachedDatabase;
 import java.io.IOException;
 import java.io.UncheckedIOException;
@@ -10,11 +11,16 @@ import java.sql.Connection;
 import java.sql.Driver;
 import java.sql.DriverManager;
 import java.sql.SQLException;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
 import java.util.ServiceLoader;
 import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.concurrent.TimeUnit;
+import java.util.function.LongSupplier;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
@@ -22,9 +28,14 @@ import org.jspecify.annotations.Nullable;
 final class DrillDatabase implements AutoCloseable {
     private static final Set<Path> DRIVERS = new HashSet<>();
 
+    /** Longer than the replica lags, and than a process trusts the gate. */
+    private static final Duration STALE = Duration.ofSeconds(3);
+
     private final DatabaseSetup setup;
     private final @Nullable OlderRelease older;
     private final DatabasePair pair;
+    private final List<DatabaseRoute> routes = new ArrayList<>();
+    private final List<PodFault> staleAddresses = new CopyOnWriteArrayList<>();
 
     private DrillDatabase(DatabaseSetup setup) {
         this.setup = setup;
@@ -46,6 +57,9 @@ final class DrillDatabase implements AutoCloseable {
         DrillDatabase database = new DrillDatabase(setup);
         try {
             database.createTables(caches);
+            for (int pod = 0; pod < DatabaseWorkload.PODS; pod++) {
+                database.routes.add(database.pair.route());
+            }
             return database;
         } catch (RuntimeException e) {
             database.close();
@@ -54,7 +68,7 @@ final class DrillDatabase implements AutoCloseable {
     }
 
     /** Registers the jar's drivers behind proxies, because DriverManager offers only drivers whose class the caller can load. */
-    private static synchronized void register(Path jar) {
+    static synchronized void register(Path jar) {
         if (DRIVERS.contains(jar)) {
             return;
         }
@@ -75,7 +89,7 @@ final class DrillDatabase implements AutoCloseable {
     private void createTables(int caches) {
         try {
             Class<?> release = older == null ? CachedDatabase.class : older.its(CachedDatabase.class);
-            String script = Reflection.call(release, "migration", DataSources.none(url()))
+            String script = Reflection.call(release, "migration", DataSources.none(pair.url()))
                     .toString()
                     .replaceAll("(?m)^--.*$", "");
             List<String> statements = new ArrayList<>(List.of(script.split(";", -1)));
@@ -89,33 +103,86 @@ final class DrillDatabase implements AutoCloseable {
         }
     }
 
-    Items items(int cache) {
+    private Items items(int cache) {
         return new Items(cache, pair.primary().isMysql());
     }
 
-    /** The release that shares the database with this one, if any. */
-    @Nullable
-    OlderRelease older() {
-        return older;
+    /** What the pod with this number is started with. */
+    Application.Setup setupOf(int pod, long seed, List<CachedSubject> subjects, String redis) {
+        return new Application.Setup(
+                pod,
+                seed,
+                subjects,
+                redis,
+                route(pod).url(),
+                pair.primary().isMysql(),
+                text(setup.driver()),
+                pod == Pods.OLDER ? text(setup.olderRelease()) : null);
     }
 
-    /** The address that applications use. */
-    String url() {
-        return pair.url();
+    private static @Nullable String text(@Nullable Path file) {
+        return file == null ? null : file.toString();
+    }
+
+    /** The way of the pod with this number to the database. */
+    DatabaseRoute route(int pod) {
+        return routes.get(pod - 1);
     }
 
     /** A direct connection to the primary, which has the true values. */
-    Connection primary() throws SQLException {
+    private Connection primary() throws SQLException {
         return DriverManager.getConnection(pair.primary().url(DatabasePair.DATABASE));
     }
 
-    /** Returns when the database accepts writes again. */
-    void suffer(DatabaseFault fault) {
+    /** The rows of a cache as the primary has them; none if it does not answer. */
+    Map<Integer, RowVersion> stored(int cache) {
+        try (Connection connection = primary()) {
+            return items(cache).all(connection);
+        } catch (SQLException e) {
+            return Map.of(); // the judge counts the missing rows as unread
+        }
+    }
+
+    /** Returns when the database accepts the writes of every pod again. */
+    void suffer(DatabaseFault fault, long seed, LongSupplier clock) {
         switch (fault) {
             case END_CONNECTIONS -> pair.endConnections();
             case RESTART -> pair.restart();
-            case SWITCHOVER -> pair.switchOver();
+            case SWITCHOVER -> {
+                if (setup.faults().contains(DatabaseFault.STALE_ADDRESS) && setup.pgpoolBin() == null) {
+                    switchOverWithout(stalePod(seed), clock);
+                } else {
+                    pair.switchOver();
+                }
+            }
+            default -> throw new IllegalArgumentException(fault.id() + " strikes a pod");
         }
+    }
+
+    /** The pods take turns. A release that cannot tell a replica is spared, since it would spoil the cache for both. */
+    private int stalePod(long seed) {
+        return older != null && !older.knowsReplicas()
+                ? Pods.OLDER + 1
+                : 1 + Math.floorMod(seed + staleAddresses.size(), DatabaseWorkload.PODS);
+    }
+
+    private void switchOverWithout(int pod, LongSupplier clock) {
+        long from = clock.getAsLong();
+        route(pod).stay();
+        try {
+            pair.switchOver();
+            TimeUnit.NANOSECONDS.sleep(STALE.toNanos());
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        } finally {
+            route(pod).follow();
+            staleAddresses.add(new PodFault(DatabaseFault.STALE_ADDRESS, pod, from, clock.getAsLong()));
+        }
+    }
+
+    /** When the address of a pod led to a former primary. */
+    List<PodFault> staleAddresses() {
+        return staleAddresses;
     }
 
     /** The product and its version, such as {@code PostgreSQL 14.22}. */

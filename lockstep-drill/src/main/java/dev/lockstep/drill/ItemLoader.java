@@ -12,11 +12,10 @@ import org.jspecify.annotations.Nullable;
 /**
  * Loads rows, some of them slowly, and remembers for each thread what a replica has answered.
  *
- * <p>A caller whose own load went to a replica would get the same old value without a cache. Any other caller can get that value
- * only because the cache has kept it, or has passed it on. So that an old read can be explained, each value names its load.
+ * <p>Each value names its load. That explains an old read, and tells a caller's own load from one that the cache kept or passed on.
  */
 final class ItemLoader implements Loader<Integer, String> {
-    private static final ThreadLocal<Map<Integer, RowVersion>> FROM_REPLICA = ThreadLocal.withInitial(HashMap::new);
+    private static final ThreadLocal<Map<Integer, String>> FROM_REPLICA = ThreadLocal.withInitial(HashMap::new);
 
     private final Items items;
     private final DatabaseWorkload workload;
@@ -34,9 +33,9 @@ final class ItemLoader implements Loader<Integer, String> {
         return value == null || space < 0 ? "" : value.substring(space + 1);
     }
 
-    /** Call this before a read. After the read, the map has the rows that replicas returned to this thread. */
-    static Map<Integer, RowVersion> watch() {
-        Map<Integer, RowVersion> answers = FROM_REPLICA.get();
+    /** Call this before a read. After the read, the map has the values that replicas returned to this thread. */
+    static Map<Integer, String> watch() {
+        Map<Integer, String> answers = FROM_REPLICA.get();
         answers.clear();
         return answers;
     }
@@ -45,12 +44,13 @@ final class ItemLoader implements Loader<Integer, String> {
     public String load(Connection database, Integer row) throws SQLException, InterruptedException {
         long began = clock.getAsLong();
         Items.Answer answer = items.load(database, row);
-        if (answer.fromReplica()) {
-            FROM_REPLICA.get().put(row, answer.version());
-        }
         TimeUnit.MILLISECONDS.sleep(workload.loadMillis());
-        return answer.version().text() + " " + Thread.currentThread().getName() + " loaded it from "
+        String value = answer.version().text() + " " + Thread.currentThread().getName() + " loaded it from "
                 + (answer.fromReplica() ? "a replica" : "the primary") + " between " + EvidenceText.at(began) + " and "
                 + EvidenceText.at(clock.getAsLong());
+        if (answer.fromReplica()) {
+            FROM_REPLICA.get().put(row, value);
+        }
+        return value;
     }
 }

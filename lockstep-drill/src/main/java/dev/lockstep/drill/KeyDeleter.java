@@ -21,7 +21,7 @@ final class KeyDeleter implements AutoCloseable {
                     Pace pace = new Pace(clock, perSecond, 0);
                     while (!stopped) {
                         pace.await();
-                        delete(prefixes.get(workload.cache(prefixes.size())) + ":" + workload.row());
+                        delete(CacheKind.key(prefixes.get(workload.cache(prefixes.size())), workload.row()));
                     }
                 },
                 "drill-meddler");

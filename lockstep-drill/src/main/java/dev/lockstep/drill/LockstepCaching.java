@@ -4,38 +4,33 @@ import dev.lockstep.client.Lockstep;
 import dev.lockstep.readthrough.Agreement;
 import dev.lockstep.readthrough.CacheSpec;
 import dev.lockstep.readthrough.CachedDatabase;
+import dev.lockstep.readthrough.Changes;
 import dev.lockstep.readthrough.ReadThrough;
 import dev.lockstep.readthrough.ValueCodec;
 import io.lettuce.core.RedisException;
+import io.lettuce.core.api.sync.RedisCommands;
 import java.sql.Connection;
 import java.sql.SQLException;
+import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
 
-/** The cache under test: a {@link ReadThrough}, used as its documentation says. */
+/** The caches under test: a {@link ReadThrough} of each {@link CacheKind}, used as their documentation says. */
 class LockstepCaching implements Caching {
     private static final long PAUSE_MILLIS = 20;
 
-    private final Agreement agreement;
     private final Lockstep redis;
-    private final CachedDatabase database;
-    private final ReadThrough<Integer, String> cache;
+    private final Map<CacheKind, ReadThrough<Integer, String>> caches = new EnumMap<>(CacheKind.class);
 
     LockstepCaching(ProcessSetup setup, Agreement agreement) throws SQLException {
-        this.agreement = agreement;
         redis = Lockstep.connect(setup.redis());
-        boolean done = false;
-        try {
-            database = CachedDatabase.of(redis, setup.pool());
-            cache = database.cache(setup.name(), setup.loader(), spec(agreement));
-            done = true;
-        } finally {
-            if (!done) {
-                redis.close();
-            }
+        CachedDatabase database = CachedDatabase.of(redis, setup.pool());
+        for (CacheKind kind : CacheKind.values()) {
+            caches.put(kind, database.cache(kind.cacheName(setup.name()), setup.loader(), spec(agreement, kind)));
         }
     }
 
@@ -45,44 +40,52 @@ class LockstepCaching implements Caching {
                 : new OlderCaching(setup.older(), setup, agreement);
     }
 
-    static CacheSpec<String> spec(Agreement agreement) {
-        return CacheSpec.of(ValueCodec.text()).agreement(agreement);
+    static CacheSpec<String> spec(Agreement agreement, CacheKind kind) {
+        CacheSpec<String> plain = CacheSpec.of(ValueCodec.text()).agreement(agreement);
+        return switch (kind) {
+            case PLAIN -> plain;
+            case NEAR -> plain.near(CacheKind.NEAR_ENTRIES, CacheKind.LEASE);
+            case REFRESHED -> plain.expiry(CacheKind.EXPIRY).refreshAhead(CacheKind.AHEAD);
+        };
+    }
+
+    private ReadThrough<Integer, String> cacheOf(int row) {
+        return Objects.requireNonNull(caches.get(CacheKind.of(row)));
     }
 
     @Override
     public @Nullable String get(int row) {
-        return cache.get(row);
+        return cacheOf(row).get(row);
     }
 
     @Override
     public Map<Integer, String> getAll(List<Integer> rows) {
-        return cache.getAll(rows);
+        return cacheOf(rows.get(0)).getAll(rows);
     }
 
     @Override
     public void beforeCommit(Connection transaction, Changed changed) throws Exception {
-        if (agreement == Agreement.SOON_EQUAL) {
-            return;
-        }
-        if (changed.all()) {
-            cache.changingAll(transaction);
-        } else {
-            cache.changing(transaction, changed.rows());
-        }
+        changes(changed).beforeCommit(transaction);
     }
 
     @Override
     public void afterCommit(Changed changed) throws Exception {
-        if (agreement == Agreement.SOON_EQUAL) {
-            untilRedisTakes(() -> {
-                if (changed.all()) {
-                    cache.changedAll();
-                } else {
-                    cache.changed(changed.rows());
-                }
-                return changed;
-            });
-        }
+        untilRedisTakes(() -> {
+            changes(changed).afterCommit();
+            return changed;
+        });
+    }
+
+    private Changes changes(Changed changed) {
+        Changes changes = new Changes();
+        caches.forEach((kind, cache) -> {
+            if (changed.all()) {
+                changes.addAll(cache);
+            } else {
+                changes.add(cache, kind.among(changed.rows()));
+            }
+        });
+        return changes;
     }
 
     /** Repeats a notification until Redis accepts it, as an application would. */
@@ -98,13 +101,15 @@ class LockstepCaching implements Caching {
     }
 
     @Override
-    public long hits() {
-        return cache.stats().hits();
+    public Counts counts() {
+        return caches.values().stream()
+                .map(ReadThrough::stats)
+                .map(stats -> new Counts(stats.hits(), stats.nearHits(), stats.refreshes()))
+                .reduce(Counts.NONE, Counts::plus);
     }
 
     @Override
-    public void close() {
-        database.close();
-        redis.close();
+    public RedisCommands<String, String> redis() {
+        return redis.primary().sync();
     }
 }

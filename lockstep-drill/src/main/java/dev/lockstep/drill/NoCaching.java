@@ -25,10 +25,7 @@ final class NoCaching implements Caching {
     public void afterCommit(Changed changed) {}
 
     @Override
-    public long hits() {
-        return 0;
+    public Counts counts() {
+        return Counts.NONE;
     }
-
-    @Override
-    public void close() {}
 }

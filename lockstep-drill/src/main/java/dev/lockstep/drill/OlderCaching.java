@@ -6,87 +6,99 @@ import dev.lockstep.client.Lockstep;
 import dev.lockstep.readthrough.Agreement;
 import dev.lockstep.readthrough.CacheSpec;
 import dev.lockstep.readthrough.CachedDatabase;
+import dev.lockstep.readthrough.Changes;
 import dev.lockstep.readthrough.Loader;
 import dev.lockstep.readthrough.ValueCodec;
+import io.lettuce.core.api.sync.RedisCommands;
 import java.lang.reflect.Proxy;
 import java.sql.Connection;
+import java.util.EnumMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** A process that a rolling upgrade has not replaced yet: {@link LockstepCaching} with the classes of an older release. */
 final class OlderCaching implements Caching {
-    private final Agreement agreement;
+    private final OlderRelease release;
     private final Object redis;
-    private final Object database;
-    private final Object cache;
+    private final Map<CacheKind, Object> caches = new EnumMap<>(CacheKind.class);
 
     OlderCaching(OlderRelease release, ProcessSetup setup, Agreement agreement) throws Exception {
-        this.agreement = agreement;
+        this.release = release;
         redis = call(release.its(Lockstep.class), "connect", setup.redis());
-        try {
-            // The cache's own connections bypass the pool. Otherwise 41eb44d's writers stall after a database fault.
-            database = call(release.its(CachedDatabase.class), "of", redis, setup.pool(), setup.database());
-            Object loader = Proxy.newProxyInstance(
-                    release,
-                    new Class<?>[] {release.its(Loader.class)},
-                    (proxy, method, arguments) -> call(setup.loader(), method.getName(), arguments));
-            Object spec = call(release.its(CacheSpec.class), "of", call(release.its(ValueCodec.class), "text"));
-            Object level = call(release.its(Agreement.class), "valueOf", agreement.name());
-            cache = call(database, "cache", setup.name(), loader, call(spec, "agreement", level));
-        } catch (Exception e) {
-            call(redis, "close");
-            throw e;
+        // The cache's own connections bypass the pool. Otherwise 41eb44d's writers stall after a database fault.
+        Object database = call(release.its(CachedDatabase.class), "of", redis, setup.pool(), setup.database());
+        Object loader = Proxy.newProxyInstance(
+                release,
+                new Class<?>[] {release.its(Loader.class)},
+                (proxy, method, arguments) -> call(setup.loader(), method.getName(), arguments));
+        for (CacheKind kind : CacheKind.values()) {
+            caches.put(kind, call(database, "cache", kind.cacheName(setup.name()), loader, spec(agreement, kind)));
         }
+    }
+
+    private Object spec(Agreement agreement, CacheKind kind) throws Exception {
+        Object text = call(release.its(CacheSpec.class), "of", call(release.its(ValueCodec.class), "text"));
+        Object plain = call(text, "agreement", call(release.its(Agreement.class), "valueOf", agreement.name()));
+        return switch (kind) {
+            case PLAIN -> plain;
+            case NEAR -> call(plain, "near", CacheKind.NEAR_ENTRIES, CacheKind.LEASE);
+            case REFRESHED -> call(call(plain, "expiry", CacheKind.EXPIRY), "refreshAhead", CacheKind.AHEAD);
+        };
+    }
+
+    private Object cacheOf(int row) {
+        return Objects.requireNonNull(caches.get(CacheKind.of(row)));
     }
 
     @Override
     public @Nullable String get(int row) throws Exception {
-        return (String) call(cache, "get", row);
+        return (String) call(cacheOf(row), "get", row);
     }
 
     @Override
     @SuppressWarnings("unchecked")
     public Map<Integer, String> getAll(List<Integer> rows) throws Exception {
-        return (Map<Integer, String>) call(cache, "getAll", rows);
+        return (Map<Integer, String>) call(cacheOf(rows.get(0)), "getAll", rows);
     }
 
     @Override
     public void beforeCommit(Connection transaction, Changed changed) throws Exception {
-        if (agreement == Agreement.SOON_EQUAL) {
-            return;
-        }
-        if (changed.all()) {
-            call(cache, "changingAll", transaction);
-        } else {
-            call(cache, "changing", transaction, changed.rows());
-        }
+        call(changes(changed), "beforeCommit", transaction);
     }
 
     @Override
     public void afterCommit(Changed changed) throws Exception {
-        if (agreement == Agreement.SOON_EQUAL) {
-            LockstepCaching.untilRedisTakes(
-                    () -> changed.all() ? call(cache, "changedAll") : call(cache, "changed", changed.rows()));
+        LockstepCaching.untilRedisTakes(() -> call(changes(changed), "afterCommit"));
+    }
+
+    private Object changes(Changed changed) throws Exception {
+        Object changes = release.its(Changes.class).getConstructor().newInstance();
+        for (Map.Entry<CacheKind, Object> cache : caches.entrySet()) {
+            if (changed.all()) {
+                call(changes, "addAll", cache.getValue());
+            } else {
+                call(changes, "add", cache.getValue(), cache.getKey().among(changed.rows()));
+            }
         }
+        return changes;
     }
 
     @Override
-    public long hits() {
-        try {
-            return (Long) call(call(cache, "stats"), "hits");
-        } catch (Exception e) {
-            throw new IllegalStateException(e);
+    public Counts counts() throws Exception {
+        Counts sum = Counts.NONE;
+        for (Object cache : caches.values()) {
+            Object stats = call(cache, "stats");
+            sum = sum.plus(new Counts(
+                    (Long) call(stats, "hits"), (Long) call(stats, "nearHits"), (Long) call(stats, "refreshes")));
         }
+        return sum;
     }
 
     @Override
-    public void close() {
-        try {
-            call(database, "close");
-            call(redis, "close");
-        } catch (Exception e) {
-            throw new IllegalStateException(e);
-        }
+    @SuppressWarnings("unchecked")
+    public RedisCommands<String, String> redis() throws Exception {
+        return (RedisCommands<String, String>) call(call(redis, "primary"), "sync");
     }
 }

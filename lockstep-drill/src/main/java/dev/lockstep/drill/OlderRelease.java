@@ -29,6 +29,11 @@ final class OlderRelease extends URLClassLoader {
         return name.startsWith("dev/lockstep/") ? findResource(name) : super.getResource(name);
     }
 
+    /** Whether it asks which server has answered a load. The first release does not, and keeps a replica's answer for everybody. */
+    boolean knowsReplicas() {
+        return findResource("dev/lockstep/readthrough/DatabasePrimary.class") != null;
+    }
+
     /** The older release's class of the same name. */
     Class<?> its(Class<?> type) throws ClassNotFoundException {
         return loadClass(type.getName());

@@ -2,6 +2,7 @@ package dev.lockstep.drill;
 
 import static dev.lockstep.drill.CacheHistory.NEVER;
 
+import java.io.Serializable;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.LinkedHashMap;
@@ -10,36 +11,40 @@ import java.util.Map;
 import java.util.stream.Stream;
 
 /**
- * Finds when writers had recovered after each fault of the database. A pure function.
+ * Finds when writers had recovered after each fault of the database. A pure function. These times are figures of the report: they
+ * depend on the machine's load, so only {@link Comeback} has a say in the verdict.
  *
  * <p>Writers are back when each of them has finished two transactions since the database accepted writes again, and none stalls
- * for more than two seconds from then until the next fault. A fault of Redis holds up only writers with a cache, so their two
- * seconds begin when it is over.
+ * for more than two seconds from then until the next fault. A fault of Redis or of a pod may hold up only writers with a cache,
+ * so their two seconds begin when it is over.
  */
 final class RecoveryChecker {
     static final long ALLOWED = 2_000_000_000;
     static final int TRANSACTIONS = 2;
 
     /** A stretch of time; it ends at {@link CacheHistory#NEVER} if the drill ended first. */
-    record Span(long from, long to) {}
+    record Span(long from, long to) implements Serializable {}
 
     /** A fault of the database as it happened. */
     record Strike(DatabaseFault kind, long from, long healed) {}
 
     /** The transactions of one writer in their order, each from its first try to the end of the try that succeeded. */
-    record Work(List<Span> transactions) {}
+    record Work(List<Span> transactions) implements Serializable {}
 
     private RecoveryChecker() {}
 
-    /** @param end when the writers were stopped */
+    /**
+     * @param others the faults of Redis and of single pods
+     * @param end when the writers were stopped
+     */
     static List<DatabaseOutage> check(
             List<Strike> strikes,
-            List<FaultWindow> ofRedis,
+            List<Span> others,
             List<Work> withoutCache,
             Map<String, List<Work>> caches,
             long end) {
         List<Span> troubles = Stream.concat(
-                        ofRedis.stream().map(fault -> new Span(fault.fromNanos(), fault.settledNanos())),
+                        others.stream(),
                         strikes.stream().map(strike -> new Span(strike.from(), resumed(withoutCache, strike))))
                 .sorted(Comparator.comparingLong(Span::from))
                 .toList();

@@ -1,5 +1,6 @@
 package dev.lockstep.drill;
 
+import java.lang.invoke.MethodType;
 import java.lang.reflect.InvocationHandler;
 import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
@@ -46,11 +47,15 @@ final class Reflection {
         Method method = Arrays.stream(type.getMethods())
                 .filter(one -> one.getName().equals(name) && one.getParameterCount() == arguments.length)
                 .filter(one -> IntStream.range(0, arguments.length)
-                        .allMatch(i -> one.getParameterTypes()[i].isInstance(arguments[i])))
+                        .allMatch(i -> boxed(one.getParameterTypes()[i]).isInstance(arguments[i])))
                 // A list of keys would also pass as one key.
                 .min(Comparator.comparing(
                         one -> List.of(one.getParameterTypes()).contains(Object.class)))
                 .orElseThrow(() -> new NoSuchMethodException(type.getName() + "." + name));
         return invoke(method, target, arguments);
+    }
+
+    private static Class<?> boxed(Class<?> type) {
+        return MethodType.methodType(type).wrap().returnType();
     }
 }

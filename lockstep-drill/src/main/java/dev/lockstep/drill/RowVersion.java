@@ -1,5 +1,6 @@
 package dev.lockstep.drill;
 
+import java.io.Serializable;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -8,7 +9,7 @@ import org.jspecify.annotations.Nullable;
  * @param number grows by one with each commit of the row
  * @param writer the transaction that made it. Of two with the same number, one was never committed
  */
-record RowVersion(long number, long writer) {
+record RowVersion(long number, long writer) implements Serializable {
 
     /** The value of a row that was never changed. */
     static final RowVersion FIRST = new RowVersion(1, 0);

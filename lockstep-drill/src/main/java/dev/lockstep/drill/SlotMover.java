@@ -14,7 +14,7 @@ import java.util.concurrent.locks.LockSupport;
  */
 final class SlotMover {
     /** The neighbours of each slot with keys move too, so that a few hundred slots move. */
-    private static final int AROUND = 8;
+    static final int AROUND = 8;
 
     private static final int MOST = 300;
 

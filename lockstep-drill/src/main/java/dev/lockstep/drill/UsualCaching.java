@@ -46,7 +46,7 @@ final class UsualCaching implements Caching {
     }
 
     private String key(int row) {
-        return setup.name() + ":" + row;
+        return CacheKind.key(setup.name(), row);
     }
 
     private String[] keys(List<Integer> rows) {
@@ -141,19 +141,13 @@ final class UsualCaching implements Caching {
     }
 
     @Override
-    public long hits() {
-        return hits.sum();
+    public Counts counts() {
+        return new Counts(hits.sum(), 0, 0);
     }
 
     @Override
     public void settle() throws InterruptedException {
         later.shutdown();
         later.awaitTermination(LONGEST_END_SECONDS, TimeUnit.SECONDS);
-    }
-
-    @Override
-    public void close() {
-        later.shutdownNow();
-        connections.end().run();
     }
 }

@@ -5,6 +5,7 @@ import static dev.lockstep.drill.CachedSubject.Promise.SINCE_COMMIT;
 import static dev.lockstep.drill.CachedSubject.Promise.SINCE_TOLD;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.lockstep.drill.CacheHistory.Replica;
 import dev.lockstep.drill.CachedSubject.Promise;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -13,7 +14,7 @@ class CacheCheckerTest {
     private static final long MILLI = 1_000_000;
 
     private static int found(CacheStory story, Promise promise, Disagreement what) {
-        return CacheChecker.check(story.history(), promise, List.of()).stream()
+        return CacheChecker.check(story.history(), promise, ReplicaExcuse.NONE).stream()
                 .filter(finding -> finding.what() == what)
                 .mapToInt(finding -> finding.found().size())
                 .sum();
@@ -23,12 +24,67 @@ class CacheCheckerTest {
         return found(story, promise, Disagreement.OLD_READ);
     }
 
-    @Test
-    void anOldValueOfAReplicaIsRightOnlyForTheCallThatLoadedIt() {
-        CacheStory story = new CacheStory().commit(2, 10, 20, 30).loadFromReplica(1, 40, 41);
+    /** The address of pod 1 leads to a replica from 35 to 50 ms. */
+    private static final ReplicaExcuse STALE = new ReplicaExcuse(
+            ReplicaExcuse.NO_POD,
+            List.of(
+                    new PodFault(DatabaseFault.STALE_ADDRESS, 1, 35 * MILLI, 50 * MILLI),
+                    new PodFault(DatabaseFault.STOP_POD, 2, 35 * MILLI, 50 * MILLI)));
 
-        assertThat(old(story, SINCE_COMMIT)).isZero();
-        assertThat(old(story.read(1, 42, 43), SINCE_COMMIT)).isEqualTo(1);
+    private static boolean isOld(Promise promise, ReplicaExcuse excuse, Replica replica, int pod, long at) {
+        CacheStory story = new CacheStory().commit(2, 10, 20, 30).loadFromReplica(replica, pod, 1, at, at + 1);
+        return !CacheChecker.check(story.history(), promise, excuse)
+                .get(0)
+                .found()
+                .isEmpty();
+    }
+
+    @Test
+    void nothingExcusesAReplicasAnswerAtNeverOlder() {
+        assertThat(Replica.values()).allMatch(replica -> isOld(SINCE_COMMIT, STALE, replica, 1, 40));
+    }
+
+    @Test
+    void soonEqualMayReturnAReplicasAnswerThatItCountedWhileItCouldReachNothingElse() {
+        assertThat(isOld(SINCE_TOLD, STALE, Replica.COUNTED, 1, 40)).isFalse();
+        assertThat(isOld(SINCE_TOLD, STALE, Replica.UNCOUNTED, 1, 40)).isTrue();
+        assertThat(isOld(SINCE_TOLD, STALE, Replica.NO, 1, 40))
+                .as("kept, or passed on")
+                .isTrue();
+        assertThat(isOld(SINCE_TOLD, STALE, Replica.COUNTED, 2, 40))
+                .as("another pod")
+                .isTrue();
+        assertThat(isOld(SINCE_TOLD, STALE, Replica.COUNTED, 1, 32))
+                .as("before")
+                .isTrue();
+        assertThat(isOld(SINCE_TOLD, STALE, Replica.COUNTED, 1, 51))
+                .as("afterwards")
+                .isTrue();
+    }
+
+    @Test
+    void anOlderReleaseIsExcusedOnlyForItsOwnLoadsFromAReplica() {
+        ReplicaExcuse older = new ReplicaExcuse(1, List.of());
+
+        assertThat(isOld(SINCE_COMMIT, older, Replica.UNCOUNTED, 1, 40)).isFalse();
+        assertThat(isOld(SINCE_COMMIT, older, Replica.NO, 1, 40)).isTrue();
+        assertThat(isOld(SINCE_COMMIT, older, Replica.UNCOUNTED, 2, 40)).isTrue();
+    }
+
+    @Test
+    void theReadAtRestIsJudgedEvenIfAReplicaAnsweredIt() {
+        CacheStory story = new CacheStory().commit(2, 10, 20, 30).rest(Replica.COUNTED, 1, 2);
+
+        assertThat(Promise.values()).allMatch(promise -> found(story, promise, Disagreement.LEFT_OLD) == 1);
+    }
+
+    @Test
+    void aNearCacheThatIsSoonEqualHasItsLease() {
+        CacheStory story = new CacheStory(CacheKind.NEAR.among(Items.ALL).get(0)).commit(2, 10, 20, 30);
+
+        assertThat(old(story.read(1, 79, 80), SINCE_TOLD)).isZero();
+        assertThat(old(story, SINCE_COMMIT)).isEqualTo(1);
+        assertThat(old(story.read(1, 81, 82), SINCE_TOLD)).isEqualTo(1);
     }
 
     @Test
@@ -47,7 +103,7 @@ class CacheCheckerTest {
                 .read(2, 11, 12)
                 .read(1, 5, 6);
 
-        assertThat(CacheChecker.check(story.history(), SINCE_COMMIT, List.of()))
+        assertThat(CacheChecker.check(story.history(), SINCE_COMMIT, ReplicaExcuse.NONE))
                 .extracting(finding -> finding.found().size())
                 .containsExactly(0, 0, 0);
     }
@@ -65,7 +121,7 @@ class CacheCheckerTest {
         CacheStory story =
                 new CacheStory().commit(2, 10, NEVER, NEVER).read(1, 50, 51).read(2, 52, 53);
 
-        assertThat(CacheChecker.check(story.history(), SINCE_COMMIT, List.of()))
+        assertThat(CacheChecker.check(story.history(), SINCE_COMMIT, ReplicaExcuse.NONE))
                 .extracting(finding -> finding.found().size())
                 .containsExactly(0, 0, 0);
     }
@@ -92,22 +148,26 @@ class CacheCheckerTest {
     }
 
     @Test
-    void whatAFailoverLosesIsOwedAgainSoonAfterIt() {
-        List<CacheChecker.Lapse> lapse = List.of(new CacheChecker.Lapse(25 * MILLI, 50 * MILLI));
-        CacheStory story = new CacheStory().commit(2, 10, 20, 20).commit(3, 30, 40, 40);
+    void whatAFailoverLosesIsOwedAgainOnceItsLapseHasEnded() {
+        CacheStory story =
+                new CacheStory().commit(2, 10, 20, 20).commit(3, 30, 40, 40).lapse(25, 9_000);
 
-        story.read(2, 45, 46);
-        assertThat(CacheChecker.check(story.history(), SINCE_TOLD, lapse).get(0).found())
-                .isEmpty();
-        assertThat(CacheChecker.check(story.history(), SINCE_COMMIT, lapse)
-                        .get(0)
-                        .found())
+        assertThat(old(story.read(2, 8_999, 9_000), SINCE_TOLD)).isZero();
+        assertThat(old(story, SINCE_COMMIT))
                 .as("a cache that is never older is owed nothing less")
-                .hasSize(1);
-        story.read(1, 45, 46).read(2, 51, 52);
-        assertThat(CacheChecker.check(story.history(), SINCE_TOLD, lapse).get(0).found())
+                .isEqualTo(1);
+        assertThat(old(story.read(1, 45, 46).read(2, 9_051, 9_052), SINCE_TOLD))
                 .as("what was told before, and what was said again")
-                .hasSize(2);
+                .isEqualTo(2);
+    }
+
+    @Test
+    void aSecondFailoverMayLoseWhatWasRepeatedAfterTheFirst() {
+        CacheStory story = new CacheStory().commit(2, 30, 40, 40).lapse(25, 1_000);
+
+        assertThat(old(story.lapse(2_000, 3_000).read(1, 2_500, 2_501), SINCE_TOLD))
+                .isEqualTo(1);
+        assertThat(old(story.lapse(900, 3_000), SINCE_TOLD)).isZero();
     }
 
     @Test
@@ -144,7 +204,7 @@ class CacheCheckerTest {
     void theEvidenceNamesBothVersionsAndTheirTimes() {
         CacheStory story = new CacheStory().commit(2, 10, 20, 30).read(1, 100, 110);
 
-        assertThat(CacheChecker.check(story.history(), SINCE_COMMIT, List.of())
+        assertThat(CacheChecker.check(story.history(), SINCE_COMMIT, ReplicaExcuse.NONE)
                         .get(0)
                         .found())
                 .extracting(Disagreement.Occurrence::evidence)

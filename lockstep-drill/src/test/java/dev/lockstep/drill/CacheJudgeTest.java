@@ -4,7 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.drill.CacheHistory.Failure;
 import dev.lockstep.drill.CacheHistory.Part;
-import dev.lockstep.drill.CacheHistory.Sample;
+import dev.lockstep.drill.CacheHistory.Replica;
 import dev.lockstep.drill.CachedSubject.Promise;
 import java.util.Collections;
 import java.util.List;
@@ -25,34 +25,52 @@ class CacheJudgeTest {
             story.read(at < 50 ? 1 : 2, at, at + 1);
         }
         story.commit(2, 40, 45, 45).rest(2, 2);
-        story.samples.add(new Sample(0, 0, 0));
-        story.samples.add(new Sample(2 * SECOND, 400, 360));
-        story.samples.add(new Sample(5 * SECOND, 1_000, 360));
-        story.samples.add(new Sample(10 * SECOND, 2_000, 1_260));
+        story.samples.add(CacheStory.sample(0, 0, 0));
+        story.samples.add(CacheStory.sample(2 * SECOND, 400, 360));
+        story.samples.add(CacheStory.sample(5 * SECOND, 1_000, 360));
+        story.samples.add(CacheStory.sample(10 * SECOND, 2_000, 1_260));
         story.parts.add(new Part(SECOND, 200 * MILLI)); // in a JVM that has only begun
         story.parts.add(new Part(6 * SECOND, MILLI));
         story.parts.add(new Part(3 * SECOND, 1_500 * MILLI));
         return story;
     }
 
-    private static final PrimaryChange FAILOVER =
-            new PrimaryChange(0, 3 * SECOND, 3 * SECOND + MILLI, "node-1", "node-2");
-
     private static CacheResult judged(
             CacheStory story, int failovers, @Nullable String problem, DatabaseOutage... outages) {
-        CachedSubject subject = new CachedSubject("any", Promise.SINCE_COMMIT, false, List.of(), place -> {
-            throw new IllegalStateException("Nobody connects");
-        });
-        return CacheJudge.judge(
-                subject,
-                story.history(),
+        return judged(
+                story,
                 new CacheJudge.Conditions(
                         List.of(KILL),
                         KILL.settledNanos(),
                         10 * SECOND,
-                        Collections.nCopies(failovers, FAILOVER),
+                        failovers,
                         problem,
-                        List.of(outages)));
+                        List.of(outages),
+                        List.of(),
+                        ReplicaExcuse.NO_POD,
+                        0));
+    }
+
+    private static CacheResult judgedWith(CacheStory story, int olderPod, int goneWriters) {
+        return judged(
+                story,
+                new CacheJudge.Conditions(
+                        List.of(KILL),
+                        KILL.settledNanos(),
+                        10 * SECOND,
+                        1,
+                        null,
+                        List.of(),
+                        List.of(),
+                        olderPod,
+                        goneWriters));
+    }
+
+    private static CacheResult judged(CacheStory story, CacheJudge.Conditions conditions) {
+        CachedSubject subject = new CachedSubject("any", Promise.SINCE_COMMIT, false, List.of(), place -> {
+            throw new IllegalStateException("Nobody connects");
+        });
+        return CacheJudge.judge(subject, story.history(), conditions);
     }
 
     private static Verdict.Kind verdict(CacheStory story, int failovers) {
@@ -76,35 +94,52 @@ class CacheJudgeTest {
     }
 
     @Test
-    void callsMayFailWithTheDatabaseButWritersMustBeBackInTime() {
+    void callsMayFailWithTheDatabaseAndLateWritersChangeNoVerdict() {
         CacheStory story = story();
         story.failures.addAll(Collections.nCopies(100, new Failure(6 * SECOND, "SQLException: no", false)));
 
-        assertThat(judged(story, 1, null, restart(8 * SECOND, 8 * SECOND))
-                        .verdict()
-                        .kind())
-                .isEqualTo(Verdict.Kind.VALID);
-        assertThat(judged(story, 1, null, restart(8 * SECOND, 9 * SECOND))
-                        .verdict()
-                        .kind())
-                .isEqualTo(Verdict.Kind.INVALID);
-        assertThat(judged(story, 1, null, restart(DatabaseOutage.NEVER, 9 * SECOND))
-                        .verdict()
-                        .kind())
-                .isEqualTo(Verdict.Kind.UNKNOWN);
+        for (long due : List.of(8 * SECOND, DatabaseOutage.NEVER)) {
+            assertThat(judged(story, 1, null, restart(due, 9 * SECOND))
+                            .verdict()
+                            .kind())
+                    .isEqualTo(Verdict.Kind.VALID);
+        }
     }
 
     @Test
-    void writersThatAreRefusedAgainAndAgainAreNotBack() {
+    void refusalsAreAFigure() {
         CacheStory story = story();
         story.failures.addAll(Collections.nCopies(11, new Failure(9 * SECOND, "SQLException: read-only", false)));
 
-        assertThat(judged(story, 1, null, restart(8 * SECOND, 7 * SECOND))
-                        .verdict()
-                        .reasons())
-                .singleElement()
-                .asString()
-                .endsWith("11 transactions failed after writers had to be back");
+        CacheResult result = judged(story, 1, null, restart(8 * SECOND, 7 * SECOND));
+
+        assertThat(result.verdict().kind()).isEqualTo(Verdict.Kind.VALID);
+        assertThat(result.figures().refused()).isEqualTo(11);
+    }
+
+    @Test
+    void aWriterThatDoesNotComeBackIsEnough() {
+        assertThat(judgedWith(story(), ReplicaExcuse.NO_POD, 1).verdict())
+                .isEqualTo(
+                        new Verdict(
+                                Verdict.Kind.INVALID,
+                                List.of(
+                                        "1 writer did not come back, while each writer without a cache finished 30 transactions")));
+    }
+
+    @Test
+    void anExcusedReadIsCountedApart() {
+        CacheStory story = story().loadFromReplica(Replica.UNCOUNTED, 1, 1, 100, 101)
+                .loadFromReplica(Replica.UNCOUNTED, 2, 2, 100, 101);
+
+        CacheResult result = judgedWith(story, 1, 0);
+
+        assertThat(result.verdict().kind()).isEqualTo(Verdict.Kind.VALID);
+        assertThat(result.figures())
+                .extracting(
+                        CacheResult.Figures::fromReplica, CacheResult.Figures::excused, CacheResult.Figures::allowed)
+                .containsExactly(2L, 1L, 0L);
+        assertThat(judgedWith(story, ReplicaExcuse.NO_POD, 0).verdict().kind()).isEqualTo(Verdict.Kind.INVALID);
     }
 
     @Test
@@ -142,8 +177,8 @@ class CacheJudgeTest {
     void aCacheThatNeverAnswersKeepsNoPromise() {
         CacheStory story = story();
         story.samples.clear();
-        story.samples.add(new Sample(0, 0, 0));
-        story.samples.add(new Sample(SECOND, 1_000, 100));
+        story.samples.add(CacheStory.sample(0, 0, 0));
+        story.samples.add(CacheStory.sample(SECOND, 1_000, 100));
 
         assertThat(judged(story, 1, null).verdict().reasons())
                 .containsExactly(

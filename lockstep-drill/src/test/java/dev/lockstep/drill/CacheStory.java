@@ -3,8 +3,10 @@ package dev.lockstep.drill;
 import dev.lockstep.drill.CacheHistory.AtRest;
 import dev.lockstep.drill.CacheHistory.Commit;
 import dev.lockstep.drill.CacheHistory.Failure;
+import dev.lockstep.drill.CacheHistory.Lapse;
 import dev.lockstep.drill.CacheHistory.Part;
 import dev.lockstep.drill.CacheHistory.Read;
+import dev.lockstep.drill.CacheHistory.Replica;
 import dev.lockstep.drill.CacheHistory.Sample;
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -16,9 +18,23 @@ final class CacheStory {
     private final List<Read> reads = new ArrayList<>();
     private final List<Commit> commits = new ArrayList<>();
     private final Map<Integer, AtRest> rest = new HashMap<>();
+    private final List<Lapse> lapses = new ArrayList<>();
+    private final int row;
     final List<Failure> failures = new ArrayList<>();
     final List<Part> parts = new ArrayList<>();
     final List<Sample> samples = new ArrayList<>();
+
+    CacheStory() {
+        this(0);
+    }
+
+    CacheStory(int row) {
+        this.row = row;
+    }
+
+    static Sample sample(long atNanos, long reads, long hits) {
+        return new Sample(atNanos, reads, new Caching.Counts(hits, 0, 0));
+    }
 
     static RowVersion version(long number) {
         return number == 1 ? RowVersion.FIRST : new RowVersion(number, number);
@@ -29,19 +45,19 @@ final class CacheStory {
     }
 
     CacheStory read(RowVersion seen, long from, long to) {
-        reads.add(new Read(0, seen, nanos(from), nanos(to), false, "", ""));
+        reads.add(new Read(row, seen, nanos(from), nanos(to), Replica.NO, 1, "", ""));
         return this;
     }
 
     /** A read of a value as the loader gives it. */
     CacheStory read(String reader, String value, long from, long to) {
-        reads.add(
-                new Read(0, RowVersion.parse(value), nanos(from), nanos(to), false, reader, ItemLoader.origin(value)));
+        reads.add(new Read(
+                row, RowVersion.parse(value), nanos(from), nanos(to), Replica.NO, 1, reader, ItemLoader.origin(value)));
         return this;
     }
 
-    CacheStory loadFromReplica(long number, long from, long to) {
-        reads.add(new Read(0, version(number), nanos(from), nanos(to), true, "", ""));
+    CacheStory loadFromReplica(Replica replica, int pod, long number, long from, long to) {
+        reads.add(new Read(row, version(number), nanos(from), nanos(to), replica, pod, "", ""));
         return this;
     }
 
@@ -50,24 +66,38 @@ final class CacheStory {
     }
 
     CacheStory commit(long number, long from, long to, long told) {
-        commits.add(new Commit(0, version(number), nanos(from), nanos(to), nanos(told)));
+        commits.add(new Commit(row, version(number), nanos(from), nanos(to), nanos(told)));
         return this;
     }
 
     CacheStory rest(long cached, long stored) {
-        rest.put(0, new AtRest(version(cached), version(stored)));
+        return rest(Replica.NO, cached, stored);
+    }
+
+    /** Pod 1 reads the row at the end. */
+    CacheStory rest(Replica replica, long cached, long stored) {
+        rest.put(row, new AtRest(List.of(last(row, cached, replica)), version(stored)));
+        return this;
+    }
+
+    private static Read last(int row, long number, Replica replica) {
+        return new Read(row, version(number), nanos(60_000), nanos(60_001), replica, 1, "", "");
+    }
+
+    CacheStory lapse(long from, long to) {
+        lapses.add(new Lapse(nanos(from), nanos(to)));
         return this;
     }
 
     /** So many rows that are as they were. */
     CacheStory quietRows() {
-        for (int row = 1; row < Items.COUNT; row++) {
-            rest.put(row, new AtRest(RowVersion.FIRST, RowVersion.FIRST));
+        for (int other = 1; other < Items.COUNT; other++) {
+            rest.put(other, new AtRest(List.of(last(other, 1, Replica.NO)), RowVersion.FIRST));
         }
         return this;
     }
 
     CacheHistory history() {
-        return new CacheHistory(reads, commits, rest, failures, parts, samples);
+        return new CacheHistory(reads, commits, rest, failures, parts, samples, lapses);
     }
 }

@@ -9,6 +9,7 @@ import java.time.Duration;
 import java.util.EnumSet;
 import java.util.List;
 import java.util.Set;
+import java.util.concurrent.atomic.AtomicInteger;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.parallel.Execution;
@@ -16,7 +17,7 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 
 /** That a drill of caches finds Lockstep's true, and those that are not. */
 @Tag("long")
-@Execution(ExecutionMode.SAME_THREAD) // a drill measures how soon writers are back
+@Execution(ExecutionMode.SAME_THREAD) // each drill keeps two cores busy
 class DatabaseDrillIT {
 
     private static DatabaseDrillSettings brief() {
@@ -37,7 +38,16 @@ class DatabaseDrillIT {
                 .hasSize(2)
                 .anyMatch(cache -> cache.verdict().kind() == Verdict.Kind.INVALID);
         assertThat(result.failovers()).isPositive();
-        assertThat(result.outages()).extracting(DatabaseOutage::kind).contains(DatabaseFault.values());
+        assertThat(result.outages())
+                .extracting(DatabaseOutage::kind)
+                .contains(DatabaseFault.END_CONNECTIONS, DatabaseFault.RESTART, DatabaseFault.SWITCHOVER);
+        assertThat(result.podFaults())
+                .extracting(PodFault::kind)
+                .contains(
+                        DatabaseFault.STALE_ADDRESS,
+                        DatabaseFault.STOP_POD,
+                        DatabaseFault.CUT_POD_REDIS,
+                        DatabaseFault.CUT_POD_DATABASE);
     }
 
     /** Tells the cache of a transaction that has been committed already. */
@@ -63,6 +73,7 @@ class DatabaseDrillIT {
     }
 
     @Test
+    @Tag("full")
     void findsACacheThatIsToldTooLate() throws InterruptedException {
         CachedSubject late =
                 new CachedSubject("told too late", CachedSubject.Promise.SINCE_COMMIT, false, List.of(), Late::new);
@@ -73,5 +84,39 @@ class DatabaseDrillIT {
         assertThat(result.verdict().kind()).as(result.text()).isEqualTo(Verdict.Kind.INVALID);
         assertThat(DatabaseResult.found(result.caches().get(0), Disagreement.OLD_READ))
                 .isPositive();
+    }
+
+    /** Refuses every transaction from the thirtieth on, which is after the warm-up and before the faults are over. */
+    private static final class Jammed extends LockstepCaching {
+        private final AtomicInteger transactions = new AtomicInteger();
+
+        Jammed(ProcessSetup place) throws SQLException {
+            super(place, Agreement.NEVER_OLDER);
+        }
+
+        @Override
+        public void beforeCommit(Connection transaction, Changed changed) throws Exception {
+            if (transactions.incrementAndGet() >= 30) {
+                throw new SQLException("Jammed");
+            }
+            super.beforeCommit(transaction, changed);
+        }
+    }
+
+    @Test
+    @Tag("full")
+    void findsWritersThatDoNotComeBack() throws InterruptedException {
+        CachedSubject jammed =
+                new CachedSubject("jammed", CachedSubject.Promise.SINCE_COMMIT, false, List.of(), Jammed::new);
+
+        DatabaseResult result = new DatabaseDrill(
+                        brief().withDatabase(DatabaseSetup.USUAL.withFaults(Set.of())), List.of(jammed))
+                .run();
+
+        assertThat(result.verdict().kind()).as(result.text()).isEqualTo(Verdict.Kind.INVALID);
+        assertThat(result.verdict().reasons())
+                .singleElement()
+                .asString()
+                .startsWith("jammed: 12 writers did not come back");
     }
 }

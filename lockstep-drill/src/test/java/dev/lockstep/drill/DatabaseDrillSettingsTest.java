@@ -43,6 +43,22 @@ class DatabaseDrillSettingsTest {
     }
 
     @Test
+    void theShortestDrillHasEachFaultOfAPodAndTheFirstComesAlone() {
+        for (long seed = 0; seed < 100; seed++) {
+            DatabaseDrillSettings settings = brief(SENTINEL, seed).withDuration(Duration.ofSeconds(10));
+            List<PodStriker.Step> steps = PodStriker.plan(settings);
+
+            assertThat(steps)
+                    .extracting(PodStriker.Step::kind)
+                    .startsWith(DatabaseFault.CUT_POD_REDIS)
+                    .contains(DatabaseFault.STOP_POD, DatabaseFault.CUT_POD_DATABASE);
+            assertThat(steps).extracting(PodStriker.Step::pod).contains(1, 2);
+            assertThat(steps.get(0).atNanos() + steps.get(0).lastingNanos())
+                    .isLessThan(settings.delayedSchedule().steps().get(0).at().toNanos());
+        }
+    }
+
+    @Test
     void theSameSeedGivesTheSameSchedule() {
         assertThat(brief(CLUSTER, 5).schedule()).isEqualTo(brief(CLUSTER, 5).schedule());
         assertThat(brief(CLUSTER, 5).schedule()).isNotEqualTo(brief(CLUSTER, 6).schedule());
@@ -64,5 +80,8 @@ class DatabaseDrillSettingsTest {
         assertThatIllegalArgumentException()
                 .isThrownBy(() -> brief(SENTINEL, 1).withFaults(Set.of(FaultKind.MOVE_SLOTS)))
                 .withMessage("move-slots cannot be applied to a sentinel");
+        assertThatIllegalArgumentException()
+                .isThrownBy(() -> DatabaseSetup.USUAL.withFaults(Set.of(DatabaseFault.STALE_ADDRESS)))
+                .withMessageContaining("add switchover");
     }
 }

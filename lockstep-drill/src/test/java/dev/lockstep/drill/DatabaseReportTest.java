@@ -5,18 +5,18 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import org.junit.jupiter.api.Test;
 
 class DatabaseReportTest {
     private static final long SECOND = 1_000_000_000;
 
-    private static final PrimaryChange FAILOVER = new PrimaryChange(0, 3 * SECOND, 3 * SECOND + 1, "node-1", "node-2");
-
     private static CacheResult cache(CachedSubject subject, CacheStory story, List<FaultWindow> faults) {
         return CacheJudge.judge(
                 subject,
                 story.history(),
-                new CacheJudge.Conditions(faults, 5 * SECOND, 10 * SECOND, List.of(FAILOVER), null, List.of()));
+                new CacheJudge.Conditions(
+                        faults, 5 * SECOND, 10 * SECOND, 1, null, List.of(), List.of(), ReplicaExcuse.NO_POD, 0));
     }
 
     /** The first caches are good, and the last one has an old value for ever. */
@@ -59,7 +59,7 @@ class DatabaseReportTest {
 
     @Test
     void theTextExplainsTheFirstOldReadsOfLockstepsCaches() {
-        CacheStory story = new CacheStory().quietRows().commit(2, 40, 45, 45);
+        CacheStory story = new CacheStory().quietRows().commit(2, 40, 45, 45).lapse(2_000, 5_000);
         for (long at = 6_000; at < 6_010; at++) {
             story.read("ann", "1/0 bob loaded it from a replica", at, at + 1);
         }
@@ -75,7 +75,40 @@ class DatabaseReportTest {
                 .contains(
                         "    Row 0: a read from 6.000 s to 6.001 s got version 1 of transaction 0; version 2 of transaction 2"
                                 + " had been committed at 0.045 s; ann read it, and bob loaded it from a replica\n",
-                        "; what the last failover lost was due again at 5.000 s\n");
+                        "; what the last failover lost had been repeated by 5.000 s\n");
+    }
+
+    @Test
+    void showsLateWritersAndTheFaultsOfPodsBesideAValidVerdict() {
+        DatabaseResult calm = madeUp();
+        DatabaseOutage late = new DatabaseOutage(
+                DatabaseFault.RESTART,
+                SECOND,
+                2 * SECOND,
+                2 * SECOND,
+                4 * SECOND,
+                Map.of(CachedSubject.NEVER_OLDER, 5 * SECOND));
+        DatabaseResult result = new DatabaseResult(
+                calm.settings(),
+                calm.lengthNanos(),
+                calm.servers(),
+                calm.load(),
+                calm.failovers(),
+                calm.faults(),
+                calm.nodes(),
+                calm.caches(),
+                List.of(late),
+                List.of(new PodFault(DatabaseFault.STOP_POD, 2, SECOND, 3 * SECOND)));
+
+        assertThat(result.verdict().kind()).isEqualTo(Verdict.Kind.VALID);
+        assertThat(result.headline())
+                .endsWith("Writers came back after 1 fault of the database, and were late after 1.");
+        assertThat(List.of(result.text(), DatabaseReport.html(result)))
+                .allSatisfy(text -> assertThat(text)
+                        .contains(
+                                "pod 2 stopped from 1.000 s to 3.000 s",
+                                DatabaseResult.BACK,
+                                DatabaseResult.EXCUSED.strip()));
     }
 
     @Test

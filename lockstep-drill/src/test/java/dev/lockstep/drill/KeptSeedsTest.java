@@ -29,6 +29,7 @@ class KeptSeedsTest {
                         Topology.valueOf(valueOf("--topology", options).toUpperCase(Locale.ROOT)),
                         Long.parseLong(words.get(1)),
                         valueOf("--faults", options),
+                        valueOf("--database-faults", options),
                         words.subList(2, words.size())));
             }
         }
@@ -42,11 +43,13 @@ class KeptSeedsTest {
 
     @ParameterizedTest(name = "{0}, seed {1}")
     @MethodSource("keptSeeds")
-    void theScheduleIsTheSame(Topology topology, long seed, String faults, List<String> recorded) {
+    void theScheduleIsTheSame(
+            Topology topology, long seed, String faults, String databaseFaults, List<String> recorded) {
         Schedule schedule = DatabaseDrillSettings.random(topology, seed)
                 .withDuration(Duration.ofSeconds(20))
                 .withFaults(FaultKind.parse(faults, topology))
-                .schedule();
+                .withDatabase(DatabaseSetup.USUAL.withFaults(DatabaseFault.parse(databaseFaults)))
+                .delayedSchedule();
 
         assertThat(schedule.steps())
                 .map(step -> step.fault().kind().id() + "@" + step.at().toMillis() + "+"

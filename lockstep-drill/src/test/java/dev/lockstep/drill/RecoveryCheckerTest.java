@@ -28,11 +28,11 @@ class RecoveryCheckerTest {
         return new Work(all);
     }
 
-    private static FaultWindow redis(long from, long to) {
-        return new FaultWindow(FaultKind.LOSE_WRITES, "node-1", 0, from * MILLI, to * MILLI, to * MILLI);
+    private static Span redis(long from, long to) {
+        return new Span(from * MILLI, to * MILLI);
     }
 
-    private static DatabaseOutage outage(Work plain, Work cached, FaultWindow... redis) {
+    private static DatabaseOutage outage(Work plain, Work cached, Span... redis) {
         return RecoveryChecker.check(
                         List.of(new Strike(DatabaseFault.RESTART, 1_000 * MILLI, 2_000 * MILLI)),
                         List.of(redis),
@@ -42,7 +42,7 @@ class RecoveryCheckerTest {
                 .get(0);
     }
 
-    private static boolean isLate(Work cached, FaultWindow... redis) {
+    private static boolean isLate(Work cached, Span... redis) {
         return outage(PROMPT, cached, redis).isLate("cache");
     }
 

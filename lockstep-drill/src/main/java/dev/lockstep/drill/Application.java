@@ -1,0 +1,107 @@
+package dev.lockstep.drill;
+
+import java.io.Serializable;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.LongSupplier;
+import org.jspecify.annotations.Nullable;
+
+/** What runs in a pod: its part of every cache. One thread gives it orders, and any thread may ask for its status. */
+final class Application {
+
+    /**
+     * What a pod is started with.
+     *
+     * @param pod its number, from 1
+     * @param redis the URI of the servers
+     * @param database the JDBC address
+     * @param driver the jar of the JDBC driver; null if that is on the class path
+     * @param olderRelease the jar of the release that it runs; null for this one
+     */
+    record Setup(
+            int pod,
+            long seed,
+            List<CachedSubject> subjects,
+            String redis,
+            String database,
+            boolean isMysql,
+            @Nullable String driver,
+            @Nullable String olderRelease)
+            implements Serializable {}
+
+    private final LongSupplier nanoTime;
+    private final List<CacheRun> runs = new CopyOnWriteArrayList<>();
+    /** Null during the warm-up, in which the drill's clock stands still. */
+    private volatile @Nullable Long origin;
+
+    /** @param nanoTime the clock that all processes of this machine share */
+    Application(LongSupplier nanoTime) {
+        this.nanoTime = nanoTime;
+    }
+
+    private long now() {
+        Long from = origin;
+        return from == null ? 0 : nanoTime.getAsLong() - from;
+    }
+
+    void connect(Setup setup) throws Exception {
+        if (setup.driver() != null) {
+            DrillDatabase.register(Path.of(setup.driver()));
+        }
+        OlderRelease older = setup.olderRelease() == null ? null : new OlderRelease(Path.of(setup.olderRelease()));
+        for (CachedSubject subject : setup.subjects()) {
+            try {
+                runs.add(new CacheRun(subject, new Items(runs.size(), setup.isMysql()), setup, older, this::now));
+            } catch (Exception e) {
+                throw new IllegalStateException(
+                        "The cache \"" + subject.name() + "\" cannot begin: " + e.getMessage(), e);
+            }
+        }
+    }
+
+    /**
+     * Starts the readers and writers.
+     *
+     * @param origin the time from which the drill's clock counts
+     * @param tags a hash tag for each shard
+     */
+    void start(long origin, List<String> tags) throws Exception {
+        this.origin = origin;
+        for (CacheRun run : runs) {
+            run.probe(tags);
+        }
+        runs.forEach(CacheRun::start);
+    }
+
+    /** As {@link CacheRun#hurry}. */
+    void hurry() {
+        runs.forEach(CacheRun::hurry);
+    }
+
+    /** Ends the readers and writers. */
+    void settle() throws InterruptedException {
+        runs.forEach(CacheRun::stop);
+        for (CacheRun run : runs) {
+            run.settle();
+        }
+    }
+
+    /** Of each cache that is connected. */
+    List<CacheRun.Status> status() throws Exception {
+        List<CacheRun.Status> all = new ArrayList<>();
+        for (CacheRun run : runs) {
+            all.add(run.status());
+        }
+        return all;
+    }
+
+    List<CacheRun.Log> logs() throws InterruptedException {
+        List<CacheRun.Log> all = new ArrayList<>();
+        for (CacheRun run : runs) {
+            all.add(run.log());
+        }
+        return all;
+    }
+}
