@@ -77,10 +77,76 @@ public final class DrillTotals {
     private void caches() {
         Map<String, List<JsonNode>> caches = subjects("caches", "disagreements");
         row("Reads", caches, cache -> cache.required("reads").asLong());
+        row(
+                "Reads that a replica of the database answered",
+                caches,
+                cache -> cache.required("readsFromReplica").asLong());
+        row(
+                "Old values among them that are excused",
+                caches,
+                cache -> cache.required("oldReadsExcused").asLong());
+        row(
+                "Reads from a near cache",
+                caches,
+                cache -> cache.required("nearHits").asLong());
+        row("Refreshes", caches, cache -> cache.required("refreshes").asLong());
         row("Commits", caches, cache -> cache.required("commits").asLong());
         row(
                 "Hit rate outside faults, % (median)",
                 caches.values().stream().map(DrillTotals::hitRate).toList());
+        lateness(caches);
+    }
+
+    /** Holds the writers of Lockstep's caches against their 2 s, which no verdict does. */
+    private void lateness(Map<String, List<JsonNode>> caches) {
+        List<JsonNode> faults = drills.stream()
+                .flatMap(drill -> drill.required("databaseFaults").valueStream())
+                .filter(fault -> fault.required("dueMillis").asLong() >= 0)
+                .toList();
+        if (faults.isEmpty()) {
+            return;
+        }
+        Map<String, List<JsonNode>> ours = new LinkedHashMap<>(caches);
+        ours.keySet().retainAll(faults.get(0).required("backMillis").propertyNames());
+        head("Writers after " + faults.size() + " faults of the database", List.copyOf(ours.keySet()));
+        row(
+                "Faults after which they missed their 2 s",
+                ours.keySet().stream()
+                        .map(cache -> number(faults.stream()
+                                .filter(fault -> back(fault, cache)
+                                        > fault.required("dueMillis").asLong())
+                                .count()))
+                        .toList());
+        row(
+                "Later than without a cache after a fault that came alone, ms (most)",
+                ours.keySet().stream().map(cache -> latest(faults, cache)).toList());
+        row(
+                "Transactions refused after the 2 s",
+                ours,
+                cache -> cache.required("transactionsRefused").asLong());
+    }
+
+    /** {@link Long#MAX_VALUE} if the drill ended first. */
+    private static long back(JsonNode fault, String cache) {
+        long back = fault.required("backMillis").required(cache).asLong();
+        return back < 0 ? Long.MAX_VALUE : back;
+    }
+
+    private static String latest(List<JsonNode> faults, String cache) {
+        List<JsonNode> alone = faults.stream()
+                .filter(fault -> fault.required("alone").asBoolean())
+                .toList();
+        if (alone.stream().anyMatch(fault -> back(fault, cache) == Long.MAX_VALUE)) {
+            return "not back";
+        }
+        return alone.stream()
+                .map(fault -> Math.max(
+                        0,
+                        back(fault, cache)
+                                - fault.required("backWithoutCacheMillis").asLong()))
+                .max(Long::compare)
+                .map(DrillTotals::number)
+                .orElse("-");
     }
 
     private static String hitRate(List<JsonNode> results) {
@@ -120,6 +186,7 @@ public final class DrillTotals {
     private void faults() {
         Map<String, List<JsonNode>> faults = new TreeMap<>(grouped("faults", "kind"));
         faults.putAll(grouped("databaseFaults", "kind"));
+        faults.putAll(grouped("podFaults", "kind"));
         text.append(faults.entrySet().stream()
                 .map(fault -> "`" + fault.getKey() + "` " + fault.getValue().size())
                 .collect(Collectors.joining(", ", "\n\nFaults: ", ".\n")));

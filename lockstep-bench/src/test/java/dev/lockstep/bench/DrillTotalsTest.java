@@ -35,6 +35,27 @@ class DrillTotalsTest {
                         "`kill-primary` 3.");
     }
 
+    private static String databaseDrill(long backMillis) {
+        return """
+                {"verdict": "VALID", "failovers": 1, "servers": ["Redis 7.0.15"], "podFaults": [{"kind": "stop-pod"}],
+                 "databaseFaults": [{"kind": "restart", "alone": true, "backWithoutCacheMillis": 5000, "dueMillis": 7000,
+                                     "backMillis": {"never older": %d}}],
+                 "caches": [{"name": "never older", "verdict": "VALID", "disagreements": {}, "reads": 9, "commits": 1, "calmHits": 0.5,
+                             "readsFromReplica": 0, "oldReadsExcused": 0, "nearHits": 1, "refreshes": 1, "transactionsRefused": 3}]}
+                """.formatted(backMillis);
+    }
+
+    @Test
+    void writersAreHeldAgainstTheirTwoSeconds() {
+        assertThat(totals(databaseDrill(7_000) + databaseDrill(7_400)))
+                .contains(
+                        "| Faults after which they missed their 2 s | 1 |",
+                        "ms (most) | 2,400 |",
+                        "| Transactions refused after the 2 s | 6 |",
+                        "`stop-pod` 2.");
+        assertThat(totals(databaseDrill(-1))).contains("missed their 2 s | 1 |", "ms (most) | not back |");
+    }
+
     @Test
     void aMissingFieldDoesNotCountAsZero() {
         assertThatThrownBy(() -> totals(drill(1, "VALID", 0).replace("callsFailed", "renamed")))
