@@ -4,6 +4,8 @@ import java.io.Serializable;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
+import io.lettuce.core.resource.ClientResources;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -32,6 +34,7 @@ final class Application {
             implements Serializable {}
 
     private final LongSupplier nanoTime;
+    private final RedisSockets sockets = new RedisSockets();
     private final List<CacheRun> runs = new CopyOnWriteArrayList<>();
     /** Null during the warm-up, in which the drill's clock stands still. */
     private volatile @Nullable Long origin;
@@ -51,9 +54,10 @@ final class Application {
             DrillDatabase.register(Path.of(setup.driver()));
         }
         OlderRelease older = setup.olderRelease() == null ? null : new OlderRelease(Path.of(setup.olderRelease()));
+        ClientResources resources = ClientResources.builder().nettyCustomizer(sockets).build();
         for (CachedSubject subject : setup.subjects()) {
             try {
-                runs.add(new CacheRun(subject, new Items(runs.size(), setup.isMysql()), setup, older, this::now));
+                runs.add(new CacheRun(subject, new Items(runs.size(), setup.isMysql()), setup, resources, older, this::now));
             } catch (Exception e) {
                 throw new IllegalStateException(
                         "The cache \"" + subject.name() + "\" cannot begin: " + e.getMessage(), e);
@@ -73,6 +77,11 @@ final class Application {
             run.probe(tags);
         }
         runs.forEach(CacheRun::start);
+    }
+
+    /** The local ports of the connections to Redis. */
+    Set<Integer> redisPorts() {
+        return sockets.ports();
     }
 
     /** As {@link CacheRun#hurry}. */

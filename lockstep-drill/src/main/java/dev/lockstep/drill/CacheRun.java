@@ -7,6 +7,7 @@ import dev.lockstep.drill.CacheHistory.Lapse;
 import dev.lockstep.drill.CacheHistory.Part;
 import dev.lockstep.drill.CacheHistory.Read;
 import dev.lockstep.drill.CachedSubject.Promise;
+import io.lettuce.core.resource.ClientResources;
 import java.io.Serializable;
 import java.sql.BatchUpdateException;
 import java.sql.Connection;
@@ -110,7 +111,7 @@ final class CacheRun {
             CachedSubject subject,
             Items items,
             Application.Setup setup,
-            @Nullable OlderRelease older,
+            ClientResources resources, @Nullable OlderRelease older,
             LongSupplier clock)
             throws Exception {
         this.subject = subject;
@@ -121,7 +122,7 @@ final class CacheRun {
         ItemLoader loader = new ItemLoader(items, workload(setup, 0), clock);
         caching = subject.connector()
                 .connect(new Caching.ProcessSetup(
-                        setup.redis(), subject.prefix(), pool, DataSources.none(setup.database()), loader, older));
+                        setup.redis(), resources, subject.prefix(), pool, DataSources.none(setup.database()), loader, older));
         for (int i = 0; i < DatabaseWorkload.READERS && !subject.name().equals(CachedSubject.NONE.name()); i++) {
             CacheReader reader = new CacheReader(caching, pod, tally, clock);
             DatabaseWorkload workload = workload(setup, 1 + i);

@@ -2,6 +2,7 @@ package dev.lockstep.drill;
 
 import dev.lockstep.readthrough.Loader;
 import io.lettuce.core.api.sync.RedisCommands;
+import io.lettuce.core.resource.ClientResources;
 import java.io.Serializable;
 import java.sql.Connection;
 import java.util.List;
@@ -16,6 +17,7 @@ interface Caching {
      * What one application process is configured with.
      *
      * @param redis the URI of the servers
+     * @param resources for the clients of Redis
      * @param name the prefix of the cache's keys
      * @param pool for loads and transactions
      * @param database opens a new connection each time
@@ -23,6 +25,7 @@ interface Caching {
      */
     record ProcessSetup(
             String redis,
+ClientResources resources,
             String name,
             DataSource pool,
             DataSource database,

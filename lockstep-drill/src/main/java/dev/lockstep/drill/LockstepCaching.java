@@ -27,7 +27,7 @@ class LockstepCaching implements Caching {
     private final Map<CacheKind, ReadThrough<Integer, String>> caches = new EnumMap<>(CacheKind.class);
 
     LockstepCaching(ProcessSetup setup, Agreement agreement) throws SQLException {
-        redis = Lockstep.connect(setup.redis());
+        redis = Lockstep.builder(setup.redis()).clientResources(setup.resources()).connect();
         CachedDatabase database = CachedDatabase.of(redis, setup.pool());
         for (CacheKind kind : CacheKind.values()) {
             caches.put(kind, database.cache(kind.cacheName(setup.name()), setup.loader(), spec(agreement, kind)));

@@ -26,7 +26,8 @@ final class OlderCaching implements Caching {
 
     OlderCaching(OlderRelease release, ProcessSetup setup, Agreement agreement) throws Exception {
         this.release = release;
-        redis = call(release.its(Lockstep.class), "connect", setup.redis());
+        Object builder = call(release.its(Lockstep.class), "builder", setup.redis());
+        redis = call(call(builder, "clientResources", setup.resources()), "connect");
         // The cache's own connections bypass the pool. Otherwise 41eb44d's writers stall after a database fault.
         Object database = call(release.its(CachedDatabase.class), "of", redis, setup.pool(), setup.database());
         Object loader = Proxy.newProxyInstance(

@@ -3,7 +3,6 @@ package dev.lockstep.drill;
 import io.lettuce.core.KeyValue;
 import io.lettuce.core.RedisException;
 import io.lettuce.core.SetArgs;
-import io.lettuce.core.resource.ClientResources;
 import java.sql.Connection;
 import java.time.Duration;
 import java.util.HashMap;
@@ -42,7 +41,7 @@ final class UsualCaching implements Caching {
     UsualCaching(ProcessSetup setup, boolean twice) {
         this.setup = setup;
         this.twice = twice;
-        this.connections = LettuceConnections.open(setup.redis(), TIMEOUT, ClientResources.create());
+        this.connections = LettuceConnections.open(setup.redis(), TIMEOUT, setup.resources());
     }
 
     private String key(int row) {
