@@ -1,11 +1,11 @@
 package dev.lockstep.drill;
 
+import io.lettuce.core.resource.ClientResources;
 import java.io.Serializable;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
-import io.lettuce.core.resource.ClientResources;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
@@ -54,10 +54,12 @@ final class Application {
             DrillDatabase.register(Path.of(setup.driver()));
         }
         OlderRelease older = setup.olderRelease() == null ? null : new OlderRelease(Path.of(setup.olderRelease()));
-        ClientResources resources = ClientResources.builder().nettyCustomizer(sockets).build();
+        ClientResources resources =
+                ClientResources.builder().nettyCustomizer(sockets).build();
         for (CachedSubject subject : setup.subjects()) {
             try {
-                runs.add(new CacheRun(subject, new Items(runs.size(), setup.isMysql()), setup, resources, older, this::now));
+                runs.add(new CacheRun(
+                        subject, new Items(runs.size(), setup.isMysql()), setup, resources, older, this::now));
             } catch (Exception e) {
                 throw new IllegalStateException(
                         "The cache \"" + subject.name() + "\" cannot begin: " + e.getMessage(), e);

@@ -29,7 +29,7 @@ import org.jspecify.annotations.Nullable;
  * the servers reach each other, and may be a shell's foreground job, or somebody else's program.
  */
 final class ApplicationProcess implements ClientApplication {
-    private final LocalProcess process = LocalProcess.start(command());
+    private final LocalProcess process = LocalProcess.start(command(ApplicationMain.class));
     private final BlockingQueue<ApplicationMessage> answers = new LinkedBlockingQueue<>();
     private final Supplier<NodeRoles> roles;
     private final ObjectOutputStream orders;
@@ -70,7 +70,7 @@ final class ApplicationProcess implements ClientApplication {
     }
 
     /** The JVM's own messages must stay off stdout. The clients get the system properties that they would have had here. */
-    private static List<String> command() {
+    static List<String> command(Class<?> main, String... options) {
         List<String> command = new ArrayList<>(List.of(
                 Path.of(System.getProperty("java.home"), "bin", "java").toString(),
                 "-XX:+ExitOnOutOfMemoryError",
@@ -82,7 +82,8 @@ final class ApplicationProcess implements ClientApplication {
                 .filter(name ->
                         Stream.of("lockstep.", "io.lettuce.", "io.netty.").anyMatch(name::startsWith))
                 .forEach(name -> command.add("-D" + name + "=" + System.getProperty(name)));
-        command.addAll(List.of("-cp", System.getProperty("java.class.path"), ApplicationMain.class.getName()));
+        command.addAll(List.of(options));
+        command.addAll(List.of("-cp", System.getProperty("java.class.path"), main.getName()));
         return command;
     }
 

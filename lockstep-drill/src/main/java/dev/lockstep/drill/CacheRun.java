@@ -111,7 +111,8 @@ final class CacheRun {
             CachedSubject subject,
             Items items,
             Application.Setup setup,
-            ClientResources resources, @Nullable OlderRelease older,
+            ClientResources resources,
+            @Nullable OlderRelease older,
             LongSupplier clock)
             throws Exception {
         this.subject = subject;
@@ -122,7 +123,13 @@ final class CacheRun {
         ItemLoader loader = new ItemLoader(items, workload(setup, 0), clock);
         caching = subject.connector()
                 .connect(new Caching.ProcessSetup(
-                        setup.redis(), resources, subject.prefix(), pool, DataSources.none(setup.database()), loader, older));
+                        setup.redis(),
+                        resources,
+                        subject.prefix(),
+                        pool,
+                        DataSources.none(setup.database()),
+                        loader,
+                        older));
         for (int i = 0; i < DatabaseWorkload.READERS && !subject.name().equals(CachedSubject.NONE.name()); i++) {
             CacheReader reader = new CacheReader(caching, pod, tally, clock);
             DatabaseWorkload workload = workload(setup, 1 + i);

@@ -25,7 +25,7 @@ interface Caching {
      */
     record ProcessSetup(
             String redis,
-ClientResources resources,
+            ClientResources resources,
             String name,
             DataSource pool,
             DataSource database,

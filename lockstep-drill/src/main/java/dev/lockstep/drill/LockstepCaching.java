@@ -27,7 +27,9 @@ class LockstepCaching implements Caching {
     private final Map<CacheKind, ReadThrough<Integer, String>> caches = new EnumMap<>(CacheKind.class);
 
     LockstepCaching(ProcessSetup setup, Agreement agreement) throws SQLException {
-        redis = Lockstep.builder(setup.redis()).clientResources(setup.resources()).connect();
+        redis = Lockstep.builder(setup.redis())
+                .clientResources(setup.resources())
+                .connect();
         CachedDatabase database = CachedDatabase.of(redis, setup.pool());
         for (CacheKind kind : CacheKind.values()) {
             caches.put(kind, database.cache(kind.cacheName(setup.name()), setup.loader(), spec(agreement, kind)));
@@ -106,6 +108,11 @@ class LockstepCaching implements Caching {
                 .map(ReadThrough::stats)
                 .map(stats -> new Counts(stats.hits(), stats.nearHits(), stats.refreshes()))
                 .reduce(Counts.NONE, Counts::plus);
+    }
+
+    @Override
+    public long replicaAnswers() {
+        return caches.values().stream().mapToLong(ReadThrough::replicaAnswers).sum();
     }
 
     @Override
