@@ -91,6 +91,11 @@ final class Application {
         runs.forEach(CacheRun::hurry);
     }
 
+    /** As {@link CacheRun#rush}. */
+    void rush(boolean now) {
+        runs.forEach(run -> run.rush(now));
+    }
+
     /** Ends the readers and writers. */
     void settle() throws InterruptedException {
         runs.forEach(CacheRun::stop);

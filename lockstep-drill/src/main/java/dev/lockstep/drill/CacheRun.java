@@ -104,6 +104,7 @@ final class CacheRun {
     private final List<Semaphore> hurries = new ArrayList<>();
     private final List<Lapse> lapses = new ArrayList<>();
     private @Nullable String problem;
+    private volatile boolean rush;
     private volatile boolean stopped;
 
     /** Connects the cache and warms it up, because in production a JVM is seldom new and a cache seldom empty. */
@@ -134,7 +135,13 @@ final class CacheRun {
             CacheReader reader = new CacheReader(caching, pod, tally, clock);
             DatabaseWorkload workload = workload(setup, 1 + i);
             readers.add(reader);
-            repeat(() -> reader.read(workload.rowsToRead()), DatabaseWorkload.READS_PER_SECOND);
+            repeat(
+                    () -> {
+                        for (int left = rush ? DatabaseWorkload.RUSH : 1; left > 0; left--) {
+                            reader.read(workload.rowsToRead());
+                        }
+                    },
+                    DatabaseWorkload.READS_PER_SECOND);
         }
         // An older release may not leave a former primary by itself.
         boolean evicts = subject.isControl() || older != null;
@@ -224,6 +231,11 @@ final class CacheRun {
     /** Makes all threads call at once, so that they refill their pools and their pace does not decide when they recover. */
     void hurry() {
         hurries.forEach(hurry -> hurry.release(RecoveryChecker.TRANSACTIONS + 1));
+    }
+
+    /** Begins or ends a {@linkplain DatabaseWorkload#RUSH rush} of reads. */
+    void rush(boolean now) {
+        rush = now;
     }
 
     Status status() throws Exception {

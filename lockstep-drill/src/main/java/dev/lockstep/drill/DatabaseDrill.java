@@ -112,7 +112,14 @@ public final class DatabaseDrill {
         private Runnable strikePod(DatabaseFault kind, int pod) {
             return switch (kind) {
                 case STOP_POD -> pods.get(pod).stop();
-                case CUT_POD_REDIS -> new RedisCut(servers.deployment(), pods.get(pod))::heal;
+                case CUT_POD_REDIS -> {
+                    RedisCut cut = new RedisCut(servers.deployment(), pods.get(pod));
+                    pods.rushBeside(pod, true);
+                    yield () -> {
+                        pods.rushBeside(pod, false);
+                        cut.heal();
+                    };
+                }
                 case CUT_POD_DATABASE -> {
                     database.route(pod).cut();
                     yield database.route(pod)::heal;

@@ -12,6 +12,9 @@ final class DatabaseWorkload {
     static final int WRITERS = 6;
     static final int CONNECTIONS = 5;
     static final int READS_PER_SECOND = 25;
+    /** So many times as much is read in a pod while the other is cut off from Redis. A hasty commit is visible only for a moment. */
+    static final int RUSH = 4;
+
     static final int TRANSACTIONS_PER_SECOND = 1;
     static final int DELETIONS_PER_SECOND = 4;
 
@@ -60,6 +63,7 @@ final class DatabaseWorkload {
                         + " readers and " + WRITERS + " writers on a HikariCP pool of " + CONNECTIONS + " connections",
                 "the same writers run without a cache, too; a writer repeats a transaction that fails",
                 READS_PER_SECOND + " reads per second and reader; 1 in 20 gets up to " + TOGETHER + " rows at once",
+                RUSH + " times as many reads in a pod while the other is cut off from Redis",
                 TRANSACTIONS_PER_SECOND
                         + " transaction per second and writer, which takes up to 8 ms, 1 in 20 up to 150 ms;"
                         + " 1 in 5 changes several rows, 1 in 50 changes " + MANY + ", 1 in 50 clears the whole cache",
@@ -108,7 +112,7 @@ final class DatabaseWorkload {
     synchronized long loadMillis() {
         loads++;
         if (loads % SLOW_LOAD == SLOW_LOAD / 2) {
-            return 1_100 + random.nextInt(900);
+            return 1_100L + random.nextInt(900);
         }
         return random.nextInt(20) == 0 ? 1 + random.nextInt(30) : 0;
     }

@@ -86,6 +86,18 @@ final class Pods implements AutoCloseable {
         });
     }
 
+    /** As {@link CacheRun#rush}, in all pods but one. Does not wait. */
+    void rushBeside(int pod, boolean now) {
+        for (Pod other : pods) {
+            if (other.number() != pod) {
+                var unused = other.order(application -> {
+                    application.rush(now);
+                    return true;
+                });
+            }
+        }
+    }
+
     /** Ends the readers and writers, reads each row once more, and fetches all records. */
     void finish() throws InterruptedException {
         await(orderAll(application -> {
