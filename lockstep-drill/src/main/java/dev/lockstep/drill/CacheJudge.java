@@ -70,7 +70,8 @@ final class CacheJudge {
         List<Finding> findings = CacheChecker.check(history, subject.promise(), excuse);
         List<Finding> unexcused = CacheChecker.check(history, subject.promise(), ReplicaExcuse.NONE);
         List<Finding> strict = CacheChecker.check(history, Promise.SINCE_COMMIT, ReplicaExcuse.NONE);
-        long allowed = strict.get(0).found().size() - unexcused.get(0).found().size();
+        long allowed =
+                (long) strict.get(0).found().size() - unexcused.get(0).found().size();
         CacheResult.Figures figures = figures(history, conditions, allowed, count(unexcused) - count(findings));
         return new CacheResult(
                 subject.name(),

@@ -149,7 +149,13 @@ final class CacheRun {
             CacheWriter writer =
                     new CacheWriter(caching, pool, evicts, items, workload(setup, 50 + i), tally, clock, () -> stopped);
             writers.add(writer);
-            repeat(writer::write, DatabaseWorkload.TRANSACTIONS_PER_SECOND);
+            repeat(
+                    () -> {
+                        if (!rush) {
+                            writer.write();
+                        }
+                    },
+                    DatabaseWorkload.TRANSACTIONS_PER_SECOND);
         }
         warmUp(items, setup.database());
     }

@@ -81,7 +81,7 @@ public final class DatabaseDrill {
     }
 
     /** The pods and the faults of one run. */
-    private final class Execution implements AutoCloseable {
+    private final class Execution implements PodStriker.Cause, AutoCloseable {
         private final DrilledServers servers;
         private final DrillDatabase database;
         private final boolean hasOlder = settings.database().olderRelease() != null;
@@ -106,20 +106,19 @@ public final class DatabaseDrill {
                     },
                     servers::now,
                     listener);
-            podStriker = new PodStriker(settings, this::strikePod, servers::now, listener);
+            podStriker = new PodStriker(settings, this, servers::now, listener);
         }
 
-        private Runnable strikePod(DatabaseFault kind, int pod) {
+        @Override
+        public void rushBeside(int pod, boolean now) {
+            pods.rushBeside(pod, now);
+        }
+
+        @Override
+        public Runnable begin(DatabaseFault kind, int pod) {
             return switch (kind) {
                 case STOP_POD -> pods.get(pod).stop();
-                case CUT_POD_REDIS -> {
-                    RedisCut cut = new RedisCut(servers.deployment(), pods.get(pod));
-                    pods.rushBeside(pod, true);
-                    yield () -> {
-                        pods.rushBeside(pod, false);
-                        cut.heal();
-                    };
-                }
+                case CUT_POD_REDIS -> new RedisCut(servers.deployment(), pods.get(pod))::heal;
                 case CUT_POD_DATABASE -> {
                     database.route(pod).cut();
                     yield database.route(pod)::heal;

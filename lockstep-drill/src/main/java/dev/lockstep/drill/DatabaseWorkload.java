@@ -12,7 +12,10 @@ final class DatabaseWorkload {
     static final int WRITERS = 6;
     static final int CONNECTIONS = 5;
     static final int READS_PER_SECOND = 25;
-    /** So many times as much is read in a pod while the other is cut off from Redis. A hasty commit is visible only for a moment. */
+    /**
+     * Around a cut of one pod from Redis, the other reads so many times as much, and does not write. A commit that did not wait shows
+     * only until that pod reads the gate again, which each of its writers would do at once.
+     */
     static final int RUSH = 4;
 
     static final int TRANSACTIONS_PER_SECOND = 1;
@@ -63,7 +66,7 @@ final class DatabaseWorkload {
                         + " readers and " + WRITERS + " writers on a HikariCP pool of " + CONNECTIONS + " connections",
                 "the same writers run without a cache, too; a writer repeats a transaction that fails",
                 READS_PER_SECOND + " reads per second and reader; 1 in 20 gets up to " + TOGETHER + " rows at once",
-                RUSH + " times as many reads in a pod while the other is cut off from Redis",
+                RUSH + " times as many reads and no writes in a pod around a cut of the other from Redis",
                 TRANSACTIONS_PER_SECOND
                         + " transaction per second and writer, which takes up to 8 ms, 1 in 20 up to 150 ms;"
                         + " 1 in 5 changes several rows, 1 in 50 changes " + MANY + ", 1 in 50 clears the whole cache",

@@ -17,8 +17,17 @@ import org.jspecify.annotations.Nullable;
  * gets hits, which is what a writer's wait is for. During a fault of Redis both pods would lose their hits at once.
  */
 final class PodStriker implements AutoCloseable {
+    /** How long the faults of Redis wait for the first cut. By their start the gate is open again. */
+    private static final Duration OPENING = Duration.ofSeconds(4);
+
     /** Longer than a writer waits for Redis before it closes the gate. */
-    private static final Duration OPENING = Duration.ofSeconds(3);
+    private static final Duration FIRST_CUT = Duration.ofSeconds(2);
+
+    /**
+     * How long before a cut the other pod's {@linkplain DatabaseWorkload#RUSH rush} begins. After a slow deletion a pod reads the gate
+     * every 20 ms for 3 s, and that must be over when the gate closes.
+     */
+    private static final long LEAD_NANOS = 2_300_000_000L;
 
     /** A fault and the earliest time at which it begins. */
     record Step(DatabaseFault kind, int pod, long atNanos, long lastingNanos) {}
@@ -26,6 +35,9 @@ final class PodStriker implements AutoCloseable {
     interface Cause {
         /** Begins the fault, and returns what heals it. */
         Runnable begin(DatabaseFault kind, int pod);
+
+        /** Begins or ends a rush in all other pods. */
+        void rushBeside(int pod, boolean now);
     }
 
     private record Running(Step step, long from, Runnable heal) {}
@@ -36,6 +48,8 @@ final class PodStriker implements AutoCloseable {
     private final DrillListener listener;
     private final List<PodFault> faults = new ArrayList<>();
     private @Nullable Running running;
+    /** Null unless a rush is on. */
+    private @Nullable Long rushSince;
 
     PodStriker(DatabaseDrillSettings settings, Cause cause, LongSupplier clock, DrillListener listener) {
         this.due = new ArrayDeque<>(plan(settings));
@@ -58,12 +72,10 @@ final class PodStriker implements AutoCloseable {
         kinds.retainAll(named);
         DatabaseWorkload workload = new DatabaseWorkload(settings.seed(), -3);
         List<Step> steps = new ArrayList<>();
-        long at = opening(settings).isZero() ? workload.podPause().toNanos() : 0;
-        for (int i = 0;
-                !kinds.isEmpty()
-                        && (i < kinds.size() || at < settings.duration().toNanos());
-                i++) {
-            long lasting = (at == 0 ? OPENING : workload.podFault()).toNanos();
+        long end = settings.duration().plus(opening(settings)).toNanos();
+        long at = opening(settings).isZero() ? workload.podPause().toNanos() : LEAD_NANOS;
+        for (int i = 0; !kinds.isEmpty() && (i < kinds.size() || at < end); i++) {
+            long lasting = (at == LEAD_NANOS ? FIRST_CUT : workload.podFault()).toNanos();
             int pod = 1 + Math.floorMod(settings.seed() + i, DatabaseWorkload.PODS);
             steps.add(new Step(kinds.get(i % kinds.size()), pod, at, lasting));
             at += lasting + workload.podPause().toNanos();
@@ -78,11 +90,23 @@ final class PodStriker implements AutoCloseable {
             if (now >= running.from() + running.step().lastingNanos()) {
                 close();
             }
-        } else if (!due.isEmpty() && now >= due.element().atNanos()) {
+        } else if (!due.isEmpty() && isReady(due.element(), now)) {
             Step step = due.remove();
             listener.onFault(now, "pod " + step.pod() + " " + step.kind().what());
             running = new Running(step, now, cause.begin(step.kind(), step.pod()));
         }
+    }
+
+    /** Begins the rush that a cut from Redis needs first. */
+    private boolean isReady(Step step, long now) {
+        if (step.kind() != DatabaseFault.CUT_POD_REDIS) {
+            return now >= step.atNanos();
+        }
+        if (rushSince == null && now >= step.atNanos() - LEAD_NANOS) {
+            cause.rushBeside(step.pod(), true);
+            rushSince = now;
+        }
+        return rushSince != null && now >= rushSince + LEAD_NANOS;
     }
 
     boolean isDone() {
@@ -100,6 +124,10 @@ final class PodStriker implements AutoCloseable {
         Running last = running;
         running = null;
         if (last != null) {
+            if (rushSince != null) {
+                cause.rushBeside(last.step().pod(), false);
+                rushSince = null;
+            }
             last.heal().run();
             faults.add(new PodFault(last.step().kind(), last.step().pod(), last.from(), clock.getAsLong()));
         }
