@@ -1,16 +1,12 @@
 package dev.lockstep.drill;
 
-import dev.lockstep.drill.RecoveryChecker.Span;
 import dev.lockstep.local.LocalServer;
 import io.lettuce.core.cluster.SlotHash;
 import java.time.Duration;
-import java.util.ArrayList;
 import java.util.Arrays;
-import java.util.Comparator;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
 import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
@@ -84,8 +80,7 @@ public final class DatabaseDrill {
     private final class Execution implements PodStriker.Cause, AutoCloseable {
         private final DrilledServers servers;
         private final DrillDatabase database;
-        private final boolean hasOlder = settings.database().olderRelease() != null;
-        private final Pods pods = new Pods(subjects, hasOlder);
+        private final Pods pods = new Pods(subjects, settings.database().olderRelease() != null);
         private final Schedule schedule = settings.delayedSchedule();
         private final DatabaseStriker striker;
         private final PodStriker podStriker;
@@ -155,7 +150,8 @@ public final class DatabaseDrill {
             listener.onPhase("waiting until all is quiet");
             pods.finish();
             listener.onPhase("judging");
-            return result(faults, version, calm, end);
+            return new DatabaseJudge(settings, subjects, servers, database, pods, striker, podStriker)
+                    .result(faults, version, calm, end, goneWriters, problem);
         }
 
         /** Returns when all faults are over, and the writers are back or gone. */
@@ -205,14 +201,10 @@ public final class DatabaseDrill {
 
         private Map<Integer, Comeback> comebacks() {
             Map<Integer, Comeback> all = new LinkedHashMap<>();
-            ours().forEach(cache -> all.put(cache, new Comeback(pods.finished(cache), pods.finished(subjects.size()))));
+            pods.ours()
+                    .forEach(cache ->
+                            all.put(cache, new Comeback(pods.finished(cache), pods.finished(subjects.size()))));
             return all;
-        }
-
-        /** The numbers of Lockstep's caches. */
-        private IntStream ours() {
-            return IntStream.range(0, subjects.size())
-                    .filter(cache -> !subjects.get(cache).isControl());
         }
 
         /** Goes on with the faults that are due, until the condition holds and those of Redis are over. */
@@ -257,66 +249,6 @@ public final class DatabaseDrill {
                             .findFirst()
                             .orElseThrow())
                     .toList();
-        }
-
-        private DatabaseResult result(FaultLoop faults, String version, long calm, long end) {
-            List<FaultWindow> windows = faults.windows(end);
-            List<PodFault> podFaults = Stream.concat(podStriker.faults().stream(), database.staleAddresses().stream())
-                    .sorted(Comparator.comparingLong(PodFault::fromNanos))
-                    .toList();
-            List<DatabaseOutage> outages = outages(windows, podFaults, end);
-            String broken = servers.isWhole()
-                    ? null
-                    : "The servers were not whole when all was quiet, so that the caches could not be read";
-            List<CacheResult> caches = new ArrayList<>();
-            for (int cache = 0; cache < subjects.size(); cache++) {
-                CachedSubject subject = subjects.get(cache);
-                String first = Stream.of(faults.problem(), broken, striker.problem(), problem, pods.problem(cache))
-                        .filter(Objects::nonNull)
-                        .findFirst()
-                        .orElse(null);
-                caches.add(CacheJudge.judge(
-                        subject,
-                        pods.history(cache, database.stored(cache)),
-                        new CacheJudge.Conditions(
-                                windows,
-                                calm,
-                                end,
-                                servers.failovers(),
-                                first,
-                                outages,
-                                podFaults,
-                                hasOlder && !subject.isControl() ? Pods.OLDER : ReplicaExcuse.NO_POD,
-                                goneWriters[cache])));
-            }
-            List<String> running = new ArrayList<>(servers.description());
-            running.add(1, version);
-            running.add("the database has a replica that follows two seconds behind");
-            if (hasOlder) {
-                running.add("the tables, and Lockstep's caches in pod " + Pods.OLDER + ", are of "
-                        + settings.database().olderRelease());
-            }
-            return new DatabaseResult(
-                    settings,
-                    end,
-                    running,
-                    DatabaseWorkload.description(),
-                    servers.failovers(),
-                    windows,
-                    servers.observed().lanes(end),
-                    caches,
-                    outages,
-                    podFaults);
-        }
-
-        private List<DatabaseOutage> outages(List<FaultWindow> ofRedis, List<PodFault> ofPods, long end) {
-            List<Span> others = Stream.concat(
-                            ofRedis.stream().map(fault -> new Span(fault.fromNanos(), fault.settledNanos())),
-                            ofPods.stream().map(fault -> new Span(fault.fromNanos(), fault.healedNanos())))
-                    .toList();
-            Map<String, List<RecoveryChecker.Work>> work = new LinkedHashMap<>();
-            ours().forEach(cache -> work.put(subjects.get(cache).name(), pods.work(cache)));
-            return RecoveryChecker.check(striker.strikes(), others, pods.work(subjects.size()), work, end);
         }
 
         @Override

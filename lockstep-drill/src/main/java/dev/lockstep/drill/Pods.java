@@ -17,6 +17,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
 import java.util.function.ToLongFunction;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -128,6 +129,12 @@ final class Pods implements AutoCloseable {
     /** @param number from 1 */
     Pod get(int number) {
         return pods.get(number - 1);
+    }
+
+    /** The numbers of Lockstep's caches. */
+    IntStream ours() {
+        return IntStream.range(0, subjects.size())
+                .filter(cache -> !subjects.get(cache).isControl());
     }
 
     private boolean isOlder(Pod pod) {
