@@ -59,6 +59,11 @@ final class PrimarySearch {
         }
     }
 
+    /** Behind a pooler no connection looks new. So a search also ends after this time, unless it has hardly tried. */
+    private static final long PATIENCE = TimeUnit.SECONDS.toNanos(2);
+
+    private static final int FEWEST_TRIES = 16;
+
     private final Failures failures;
     private final Goal goal;
     private NewConnections ended;
@@ -66,6 +71,8 @@ final class PrimarySearch {
     /** Those of the primary, when the count of {@link #ended} began. */
     private long changes;
 
+    private long began;
+    private int tries;
     private boolean failed;
 
     PrimarySearch(Failures failures, Goal goal) {
@@ -98,6 +105,15 @@ final class PrimarySearch {
             // The address may have moved after those connections were opened.
             ended = new NewConnections(failures.primary.database);
             changes = failures.primary.changes();
+        }
+        long now = failures.primary.clock.getAsLong();
+        if (tries++ == 0) {
+            began = now;
+        } else if (tries > FEWEST_TRIES && now - began > PATIENCE) {
+            // A large pool may still have old connections, so this does not show that a former primary is wanted.
+            failed = true;
+            failures.add(origin.server(), changes, origin.kind() == Origin.Kind.OTHER && failures.primary.isThere());
+            return false;
         }
         Sql.discard(connection);
         return true;
