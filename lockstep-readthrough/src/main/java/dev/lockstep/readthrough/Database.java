@@ -164,7 +164,7 @@ enum Database {
                         + " from pg_stat_activity where pid = pg_backend_pid()";
             case MYSQL, MARIADB ->
                 "select connection_id(), cast(variable_value as signed) from " + status("Connections");
-            case H2 -> "select 1, 0";
+            case H2 -> "select 0, 0";
         };
     }
 
