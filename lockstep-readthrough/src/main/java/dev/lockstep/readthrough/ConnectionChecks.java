@@ -79,7 +79,7 @@ final class ConnectionChecks {
     }
 
     private void checkIsolationOnce(Connection load) throws SQLException {
-        Connection physical = load.unwrap(Connection.class);
+        Connection physical = Sql.physical(load);
         if (!checked.containsKey(physical)) {
             IsolationChecks.mustBeNewest(load);
             checked.put(physical, true);

@@ -80,7 +80,7 @@ public final class PrimaryCheck {
     public boolean discards(Connection connection) {
         try {
             DatabasePrimary primary = checks.primary(connection);
-            Connection physical = connection.unwrap(Connection.class);
+            Connection physical = Sql.physical(connection);
             Asked last = checks.asked.get(physical);
             if (primary.isSplit() || (last != null && last.holds(primary) && isSettled(last.origin(), primary))) {
                 return false;
@@ -150,7 +150,7 @@ public final class PrimaryCheck {
                 return begins;
             }
             unpinned = true;
-            Connection physical = connection.unwrap(Connection.class);
+            Connection physical = Sql.physical(connection);
             if (primary.known.mayMissChanges() && !before.containsKey(physical)) {
                 before.put(physical, primary.origin(connection));
             }
@@ -182,7 +182,7 @@ public final class PrimaryCheck {
                 unsure |= unproven && origin.kind() == Origin.Kind.SUCCESSOR;
                 unsure |= !older && primary.isSplit(); // the proxy may have sent the load elsewhere than the question
                 if (origin.kind() != Origin.Kind.PRIMARY || primary.isSplit()) {
-                    checks.asked.computeIfPresent(connection.unwrap(Connection.class), (any, last) -> last.outdated());
+                    checks.asked.computeIfPresent(Sql.physical(connection), (any, last) -> last.outdated());
                     return false;
                 }
             }
@@ -196,7 +196,7 @@ public final class PrimaryCheck {
     /** Whether a connection was seen to lead to the server that is still the primary. Sends no query. */
     public boolean isKnownAtPrimary(Connection connection) {
         try {
-            Asked last = checks.asked.get(connection.unwrap(Connection.class));
+            Asked last = checks.asked.get(Sql.physical(connection));
             return !isBehindProxy() && last != null && last.wasPrimary() && last.holds(checks.primary(connection));
         } catch (SQLException e) {
             return false;

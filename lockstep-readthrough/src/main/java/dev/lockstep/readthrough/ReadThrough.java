@@ -94,8 +94,20 @@ public final class ReadThrough<K, V> {
      * <p>Waits like {@link #get} while another caller loads the value.
      */
     public Lookup<V> lookUp(K key) {
+        return lookUp(key, true);
+    }
+
+    /**
+     * As {@link #lookUp}, for a caller that holds a connection of the pool. It must not wait for another caller's load, which may be
+     * waiting for that connection. It then loads, too, and its value is not kept.
+     */
+    public Lookup<V> lookUpWithoutWaiting(K key) {
+        return lookUp(key, false);
+    }
+
+    private Lookup<V> lookUp(K key, boolean mayWait) {
         NearEntry<V> found = near == null ? null : near.find(key);
-        return found == null ? reads.claim(key) : Lookup.found(found.value());
+        return found == null ? reads.claim(key, mayWait) : Lookup.found(found.value());
     }
 
     /** As {@link #lookUp}, for a caller that will not fill a missing value. Does not wait for other loads. */

@@ -322,7 +322,7 @@ final class Reads<K, V> {
     }
 
     /** For a caller that loads by itself: the value, or else the claim, unless another reader has that. */
-    Lookup<V> claim(K key) {
+    Lookup<V> claim(K key, boolean mayWait) {
         Read read = new Read(key, KeyText.of(key));
         for (long pause = FIRST_PAUSE; ; pause = Math.min(2 * pause, LONGEST_PAUSE)) {
             read.send();
@@ -331,6 +331,9 @@ final class Reads<K, V> {
                 return Lookup.found(read.value);
             }
             ask(List.of(read));
+            if (!mayWait && read.reading.next() == Reading.Step.AWAIT) {
+                read.reading = read.reading.after(SeenEntry.NOTHING, SeenEntry.NOTHING);
+            }
             if (read.holds() || read.reading.next() == Reading.Step.LEAVE) {
                 loads.count.increment();
                 read.loadBegan = sources.clock().getAsLong();

@@ -4,6 +4,7 @@ import java.sql.Connection;
 import java.sql.PreparedStatement;
 import java.sql.ResultSet;
 import java.sql.SQLException;
+import java.sql.SQLNonTransientConnectionException;
 import java.util.Collections;
 import java.util.Map;
 import java.util.Objects;
@@ -30,6 +31,15 @@ final class Sql {
     /** The connection as its pool has handed it out. Frameworks put a new wrapper around it for each use. */
     static Connection borrowed(Connection connection) throws SQLException {
         return Objects.requireNonNullElse(connection.getMetaData().getConnection(), connection);
+    }
+
+    /** The driver's connection behind a pool's. HikariCP replaces a broken one by an object that cannot even be a key of a map. */
+    static Connection physical(Connection connection) throws SQLException {
+        Connection physical = connection.unwrap(Connection.class);
+        if (physical.isClosed()) {
+            throw new SQLNonTransientConnectionException("The connection is closed", "08003");
+        }
+        return physical;
     }
 
     /** A map that forgets a connection when its pool does. */

@@ -123,7 +123,7 @@ final class DatabaseCache implements Cache {
         boolean apart = call.isApart() && parts.source().inUse() != null;
         boolean showsNewest = apart || parts.source().showsNewest();
         Lookup<Object> lookup =
-                showsNewest ? parts.values().lookUp(whole) : parts.values().peek(whole);
+                showsNewest ? lookUp(parts, whole) : parts.values().peek(whole);
         if (lookup.isFound()) {
             return found(lookup);
         }
@@ -141,6 +141,12 @@ final class DatabaseCache implements Cache {
             call.add(load);
         }
         return null;
+    }
+
+    private static Lookup<Object> lookUp(CacheOpener.OpenCache parts, Object whole) {
+        return parts.source().isHeld()
+                ? parts.values().lookUpWithoutWaiting(whole)
+                : parts.values().lookUp(whole);
     }
 
     private void willNotKeep() {

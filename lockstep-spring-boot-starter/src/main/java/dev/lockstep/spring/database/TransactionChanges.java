@@ -101,7 +101,7 @@ final class TransactionChanges implements TransactionSynchronization {
             }
         });
         keys.forEach((cache, some) -> {
-            if (!told.contains(cache.source())) {
+            if (status == STATUS_COMMITTED && !told.contains(cache.source())) {
                 cache.wasToldLate();
             }
             some.forEach(key -> cache.evictPlain(key == ALL ? null : key));

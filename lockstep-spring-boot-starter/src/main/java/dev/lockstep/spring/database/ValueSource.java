@@ -25,6 +25,11 @@ interface ValueSource extends AutoCloseable {
         return List.of();
     }
 
+    /** Whether this thread keeps a connection from the others. */
+    default boolean isHeld() {
+        return inUse() != null || !unwatched().isEmpty() || FirstLevelCaches.areConnected();
+    }
+
     /** Whether the next load on this thread can see exactly what is committed now. Sends no query. */
     boolean showsNewest();
 
