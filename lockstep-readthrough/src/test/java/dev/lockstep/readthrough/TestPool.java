@@ -28,7 +28,12 @@ public class TestPool extends HikariDataSource {
     public volatile Hook hook = (address, sql, answered) -> {};
 
     public TestPool(String address, int size) throws SQLException {
+        this(address, size, true);
+    }
+
+    public TestPool(String address, int size, boolean autocommit) throws SQLException {
         this.address = address;
+        setAutoCommit(autocommit);
         setMaximumPoolSize(size);
         setDataSource(proxy(DataSource.class, (proxy, method, arguments) -> switch (method.getName()) {
             case "getConnection" -> open(this.address);

@@ -40,10 +40,13 @@ final class JdbcSource implements ValueSource {
     private final boolean inAutocommit;
     private final boolean routed;
     private final boolean known;
+    private final boolean jta;
     private final ThreadLocal<Set<Connection>> unwatched =
             ThreadLocal.withInitial(() -> Collections.newSetFromMap(new WeakHashMap<>(2)));
 
-    JdbcSource(DataSource source, CachedDatabase caches) throws SQLException {
+    /** @param jta whether a connection may already be in a transaction when the pool hands it out */
+    JdbcSource(DataSource source, CachedDatabase caches, boolean jta) throws SQLException {
+        this.jta = jta;
         this.source = source;
         this.caches = caches;
         known = isKnown(source);
@@ -166,7 +169,7 @@ final class JdbcSource implements ValueSource {
 
     /** Without autocommit the question begins a transaction, and only one that is nobody else's may be ended. */
     private boolean mayAsk() {
-        return inAutocommit || !TransactionSynchronizationManager.isActualTransactionActive();
+        return inAutocommit || !jta || !TransactionSynchronizationManager.isActualTransactionActive();
     }
 
     /** That of the innermost load that needs the primary, or else that of any load. */

@@ -9,6 +9,7 @@ import java.util.Map;
 import javax.sql.DataSource;
 import org.jspecify.annotations.Nullable;
 import org.springframework.beans.factory.config.ConfigurableListableBeanFactory;
+import org.springframework.transaction.jta.JtaTransactionManager;
 import org.springframework.util.ClassUtils;
 
 /** The databases of an application, each of which is opened once for all of its caches. */
@@ -54,7 +55,7 @@ final class ValueSources implements AutoCloseable {
         }
         ValueSource one = open.get(source);
         if (one == null) {
-            one = new JdbcSource(source, caches);
+            one = new JdbcSource(source, caches, hasJta());
             open.put(source, one);
             beans.registerDependentBean(name, BEAN); // so that its connections are given back in time
         }
@@ -62,6 +63,11 @@ final class ValueSources implements AutoCloseable {
             beans.getBeanProvider(ConnectionWatch.class).ifAvailable(watch -> watch.add(source, jdbc));
         }
         return one;
+    }
+
+    private boolean hasJta() {
+        return ClassUtils.isPresent("jakarta.transaction.UserTransaction", ValueSources.class.getClassLoader())
+                && beans.getBeanNamesForType(JtaTransactionManager.class, true, false).length > 0;
     }
 
     private static String refusal(String cache, Level level, @Nullable String wanted, String[] known) {

@@ -99,12 +99,16 @@ class OldReadsIT extends OldReads {
         }
     }
 
-    /** A process that was paused may never have known that server as the primary. */
+    /**
+     * A process that was paused may never have known that server as the primary. Without autocommit, Hibernate takes its connection only
+     * when the transaction has begun.
+     */
     @Test
     void aWriterLeavesConnectionsToAReplica() throws Exception {
         DatabasePair pair = pair();
-        TestPool pool = pool(url(pair.primary()));
-        App app = app(redis(), pool, NEVER_OLDER);
+        TestPool pool = add(new TestPool(url(pair.primary()), 4, false));
+        App app = add(new Application(
+                Shop.start(redis(), pool, JpaCacheIT.Jpa.class, "lockstep.cache.prices.database=never-older")));
         refill(pool, url(pair.replica()), url(pair.primary()));
 
         app.set(1, 80);
