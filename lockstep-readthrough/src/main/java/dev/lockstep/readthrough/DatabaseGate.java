@@ -285,7 +285,7 @@ final class DatabaseGate implements Gate, AutoCloseable {
                 throw e;
             }
             lockedUntil = clock.getAsLong() + LOCKED_PAUSE;
-            warnings.once("Values are not cached for now. {}", e.getMessage());
+            warnings.once("Values are not cached for now. {}", SqlErrors.said(e));
             return new BitSet();
         }
     }
