@@ -215,11 +215,7 @@ final class DrillOptions {
                 .withServerBin(serverBin)
                 .withDatabase(database());
         settings = duration == null ? settings : settings.withDuration(duration);
-        settings = faults == null ? settings : settings.withFaults(FaultKind.parse(faults, what));
-        if (settings.faults().contains(FaultKind.PAUSE_APP)) {
-            throw new IllegalArgumentException(FaultKind.PAUSE_APP.id() + " needs --workload client");
-        }
-        return settings;
+        return faults == null ? settings : settings.withFaults(FaultKind.parse(faults, what));
     }
 
     private DatabaseSetup database() {

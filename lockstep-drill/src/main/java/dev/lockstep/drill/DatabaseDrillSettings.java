@@ -37,7 +37,8 @@ public record DatabaseDrillSettings(
                 "the duration of a drill of caches must be 10 s to 1 h; got " + DrillSettings.text(duration));
         for (FaultKind fault : faults) {
             DrillSettings.require(fault.fits(topology), fault.id() + " cannot be applied to a " + topology.id());
-            DrillSettings.require(!fault.isAboutGuard(), fault.id() + " needs --workload client");
+            DrillSettings.require(
+                    !fault.isAboutGuard() && fault != FaultKind.PAUSE_APP, fault.id() + " needs --workload client");
         }
         faults = EnumSet.copyOf(faults);
     }

@@ -178,8 +178,6 @@ record Schedule(List<Step> steps, Duration length) {
      * writes, if that is among the kinds. 20 s have at least two faults.
      */
     static Schedule losingWrites(DrillSettings.Topology topology, long seed, Duration length, Set<FaultKind> kinds) {
-        DrillSettings.require(
-                !kinds.contains(FaultKind.PAUSE_APP), FaultKind.PAUSE_APP.id() + " needs --workload client");
         SplittableRandom random = new SplittableRandom(seed);
         List<FaultKind> choice = kinds.stream().sorted().toList();
         List<Step> steps = new ArrayList<>();

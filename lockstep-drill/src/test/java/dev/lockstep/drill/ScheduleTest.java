@@ -209,7 +209,7 @@ class ScheduleTest {
         assertThat(DrillSettings.story(SENTINEL).schedule().pausesApplication()).isFalse();
         assertThat(FaultKind.parse("all", SENTINEL)).doesNotContain(FaultKind.PAUSE_APP);
         assertThatIllegalArgumentException()
-                .isThrownBy(() -> Schedule.losingWrites(SENTINEL, 1, MINUTE, EnumSet.of(FaultKind.PAUSE_APP)))
+                .isThrownBy(() -> new DatabaseDrillSettings(SENTINEL, 1, MINUTE, EnumSet.of(FaultKind.PAUSE_APP), null))
                 .withMessage("pause-app needs --workload client");
     }
 
