@@ -55,8 +55,8 @@ class ArchitectureTest {
             "watch",
             "Watch Http",
             "topology nearcache sync drill doctor cli local",
-            "TopologyWatcher Drill CopyDrill DatabaseDrill PodMain Sync Verify Observation Asker Deadline Flow NodeProxy"
-                    + " ApplicationMain Certificates RepeatedComparison WatcherLoop TopologyMonitor Load LoadRun LoadProgress Restore FileCheck Backup BackupAge");
+            "TopologyWatcher Drill CopyDrill DatabaseDrill Application Sync Verify Observation Asker Deadline Flow NodeProxy"
+                    + " ClientProgram Certificates RepeatedComparison WatcherLoop TopologyMonitor Load LoadRun LoadProgress Restore FileCheck Backup BackupAge");
 
     /** The drill draws only from a seed; sync draws keys of hashes, and names. */
     private static final Map<String, String> RANDOM = Map.of(

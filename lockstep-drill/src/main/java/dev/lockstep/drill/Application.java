@@ -7,11 +7,10 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.function.LongSupplier;
 import org.jspecify.annotations.Nullable;
 
-/** What runs in a pod: its part of every cache. One thread gives it orders, and any thread may ask for its status. */
-final class Application {
+/** What runs in a pod of a database drill: its part of every cache. */
+final class Application implements PodMain.Program<CacheRun.Status> {
 
     /**
      * What a pod is started with.
@@ -33,20 +32,14 @@ final class Application {
             @Nullable String olderRelease)
             implements Serializable {}
 
-    private final LongSupplier nanoTime;
     private final RedisSockets sockets = new RedisSockets();
     private final List<CacheRun> runs = new CopyOnWriteArrayList<>();
     /** Null during the warm-up, in which the drill's clock stands still. */
     private volatile @Nullable Long origin;
 
-    /** @param nanoTime the clock that all processes of this machine share */
-    Application(LongSupplier nanoTime) {
-        this.nanoTime = nanoTime;
-    }
-
     private long now() {
         Long from = origin;
-        return from == null ? 0 : nanoTime.getAsLong() - from;
+        return from == null ? 0 : System.nanoTime() - from; // all processes of a machine share that clock
     }
 
     void connect(Setup setup) throws Exception {
@@ -104,8 +97,8 @@ final class Application {
         }
     }
 
-    /** Of each cache that is connected. */
-    List<CacheRun.Status> status() throws Exception {
+    @Override
+    public List<CacheRun.Status> status() throws Exception {
         List<CacheRun.Status> all = new ArrayList<>();
         for (CacheRun run : runs) {
             all.add(run.status());

@@ -139,12 +139,7 @@ public record DrillSettings(
     /** All faults. The two older topologies lack the one that was added for database drills, so that each seed keeps its schedule. */
     private static Set<FaultKind> usualFaults(Topology topology) {
         Set<FaultKind> kinds = FaultKind.all(topology);
-        // The JVM that this fault freezes gets our class path, which a Spring Boot jar or a plugin of Maven does not
-        // use.
-        if (DrillSettings.class.getClassLoader() == ClassLoader.getSystemClassLoader()
-                && !DrillSettings.class.getModule().isNamed()) {
-            kinds.add(FaultKind.PAUSE_APP);
-        }
+        kinds.add(FaultKind.PAUSE_APP);
         if (topology != Topology.ENDPOINT) {
             kinds.remove(FaultKind.LOSE_WRITES);
         }

@@ -5,26 +5,43 @@ import java.io.IOException;
 import java.io.ObjectInputStream;
 import java.io.ObjectOutputStream;
 import java.io.UncheckedIOException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Queue;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.stream.Stream;
 
-/** One process of the application that a database drill runs: a JVM with {@link PodMain}. Thread-safe. */
-final class Pod implements AutoCloseable {
+/**
+ * A program in a JVM of its own, with {@link PodMain}, so that a fault can freeze it. The drill's JVM must go on meanwhile: it has the
+ * proxies through which the servers reach each other, and may be a shell's foreground job, or somebody else's program. Thread-safe.
+ *
+ * @param <P> the program
+ * @param <S> what it tells of each of its parts
+ */
+final class Pod<P extends PodMain.Program<S>, S> implements AutoCloseable {
+    private static final Duration LONGEST_ORDER = Duration.ofMinutes(5);
+
     private final int number;
-    /** Small, because its threads mostly wait. */
-    private final LocalProcess process = LocalProcess.start(
-            ApplicationProcess.command(PodMain.class, "-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xms32m"));
-
+    private final LocalProcess process;
     private final ObjectOutputStream orders;
     private final Queue<CompletableFuture<PodMain.Reply>> unanswered = new ConcurrentLinkedQueue<>();
     private final CompletableFuture<PodMain.Reply> ended = new CompletableFuture<>();
-    private volatile List<CacheRun.Status> status = List.of();
+    private volatile List<S> status = List.of();
 
-    /** @param number from 1 */
-    Pod(int number) {
+    /**
+     * @param number from 1
+     * @param program has a constructor without parameters
+     * @param options for the JVM
+     */
+    Pod(int number, Class<P> program, String... options) {
         this.number = number;
+        this.process = LocalProcess.start(folder -> command(program, folder, options));
         try {
             orders = new ObjectOutputStream(process.input());
         } catch (IOException e) {
@@ -36,26 +53,44 @@ final class Pod implements AutoCloseable {
         listening.start();
     }
 
+    /** The JVM's own messages must stay off stdout. The clients get the system properties that they would have had here. */
+    private static List<String> command(Class<?> program, Path folder, String... options) {
+        List<String> command = new ArrayList<>(List.of(
+                Path.of(System.getProperty("java.home"), "bin", "java").toString(),
+                "-XX:+ExitOnOutOfMemoryError",
+                "-XX:-UsePerfData", // a killed JVM would leave that file behind
+                "-XX:+DisplayVMOutputToStderr",
+                "-Xlog:disable",
+                "-Xlog:all=error:stderr"));
+        System.getProperties().stringPropertyNames().stream()
+                .filter(name ->
+                        Stream.of("lockstep.", "io.lettuce.", "io.netty.").anyMatch(name::startsWith))
+                .forEach(name -> command.add("-D" + name + "=" + System.getProperty(name)));
+        command.addAll(List.of(options));
+        String classPath = ChildClassPath.of(program.getClassLoader(), folder);
+        command.addAll(List.of("-cp", classPath, PodMain.class.getName(), program.getName()));
+        return command;
+    }
+
+    @SuppressWarnings("unchecked")
     private void listen() {
         try (ObjectInputStream input = new ObjectInputStream(process.output())) {
             while (true) {
                 Object message = input.readObject();
                 if (message instanceof PodMain.Status now) {
-                    status = now.caches();
+                    status = (List<S>) now.parts();
                 } else {
                     unanswered.remove().complete((PodMain.Reply) message);
                 }
             }
-        } catch (IOException | ClassNotFoundException e) {
+        } catch (IOException | ClassNotFoundException | RuntimeException | OutOfMemoryError e) {
             end(e);
         }
     }
 
-    private void end(Exception sign) {
+    private void end(Throwable sign) {
         ended.complete(new PodMain.Reply(
-                null,
-                "Pod " + number + " has ended, or cannot be understood (" + sign
-                        + "). See its output above. It needs lockstep-drill on the class path of this JVM"));
+                null, "Pod " + number + " has ended, or cannot be understood (" + sign + "). See its output above"));
     }
 
     int number() {
@@ -64,7 +99,7 @@ final class Pod implements AutoCloseable {
 
     /** Does not wait, even if the pod is stopped. The result fails with an IllegalStateException if the order or the pod does. */
     @SuppressWarnings("unchecked")
-    synchronized <T> CompletableFuture<T> order(PodMain.Order<T> order) {
+    synchronized <T> CompletableFuture<T> order(PodMain.Order<P, T> order) {
         CompletableFuture<PodMain.Reply> reply = new CompletableFuture<>();
         unanswered.add(reply);
         try {
@@ -81,16 +116,31 @@ final class Pod implements AutoCloseable {
         });
     }
 
+    /** Waits for the result of an {@link #order}. */
+    static <T> T await(CompletableFuture<T> reply) throws InterruptedException {
+        try {
+            return reply.get(LONGEST_ORDER.toSeconds(), TimeUnit.SECONDS);
+        } catch (ExecutionException e) {
+            throw e.getCause() instanceof IllegalStateException why ? why : new IllegalStateException(e);
+        } catch (TimeoutException e) {
+            throw new IllegalStateException("A pod did not reply within " + DrillSettings.text(LONGEST_ORDER), e);
+        }
+    }
+
     /**
-     * The last status of each cache that the pod has told.
+     * The last status of each part that the pod has told.
      *
      * @throws IllegalStateException if it has ended
      */
-    List<CacheRun.Status> status() {
+    List<S> status() {
         if (ended.isDone()) {
             throw new IllegalStateException(ended.join().failure());
         }
         return status;
+    }
+
+    LocalProcess process() {
+        return process;
     }
 
     /** Stops the process with SIGSTOP. Returns what lets it continue. */

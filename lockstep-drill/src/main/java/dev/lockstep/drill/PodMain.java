@@ -16,53 +16,74 @@ import org.jspecify.annotations.Nullable;
  * The program of a {@link Pod}. It carries out the orders on its input one by one, and writes a reply to each and, ten times a second,
  * its status. It ends when its input does, which is when the drill's process ends.
  */
-final class PodMain {
+final class PodMain<P extends PodMain.Program<?>> {
 
-    /** Work for the application in a pod. */
-    interface Order<T> extends Serializable {
-        T carryOut(Application application) throws Exception;
+    /** What runs in a pod. One thread gives it orders. */
+    interface Program<S> {
+        /** Of each of its parts that is connected. Another thread asks for it. */
+        List<S> status() throws Exception;
+    }
+
+    /** Work for the program in a pod. */
+    interface Order<P, T> extends Serializable {
+        T carryOut(P program) throws Exception;
     }
 
     /** @param failure why the order failed; null if it did not */
     record Reply(@Nullable Object value, @Nullable String failure) implements Serializable {}
 
-    record Status(List<CacheRun.Status> caches) implements Serializable {}
+    record Status(List<?> parts) implements Serializable {}
 
     private static final long STATUS_MILLIS = 100;
 
-    private final Application application = new Application(System::nanoTime);
+    private final P program;
     private final ObjectOutputStream output;
 
-    private PodMain(ObjectOutputStream output) {
+    private PodMain(P program, ObjectOutputStream output) {
+        this.program = program;
         this.output = output;
     }
 
-    public static void main(String... none) throws IOException {
-        PodMain pod = new PodMain(new ObjectOutputStream(new BufferedOutputStream(System.out)));
+    /** @param arguments the name of the program's class */
+    public static void main(String... arguments) throws IOException, ReflectiveOperationException {
+        ObjectOutputStream output = new ObjectOutputStream(new BufferedOutputStream(System.out));
         System.setOut(System.err); // logs must not get between the replies
+        new PodMain<>(
+                        (Program<?>) Class.forName(arguments[0])
+                                .getDeclaredConstructor()
+                                .newInstance(),
+                        output)
+                .obey();
+    }
+
+    @SuppressWarnings("unchecked")
+    private void obey() {
         Thread.setDefaultUncaughtExceptionHandler((thread, e) -> {
             e.printStackTrace();
             Runtime.getRuntime().halt(1); // the history of a pod that has lost a thread proves nothing
         });
-        new Thread(pod::tellStatus, "drill-status").start();
+        new Thread(this::tellStatus, "drill-status").start();
         Executor orders = Executors.newSingleThreadExecutor();
         try (ObjectInputStream input = new ObjectInputStream(new BufferedInputStream(System.in))) {
             while (true) {
-                Order<?> order = (Order<?>) input.readObject();
-                orders.execute(() -> pod.send(pod.reply(order)));
+                Order<P, ?> order = (Order<P, ?>) input.readObject();
+                orders.execute(() -> send(reply(order)));
             }
         } catch (IOException | ClassNotFoundException e) {
             Runtime.getRuntime().halt(0);
         }
     }
 
-    private Reply reply(Order<?> order) {
+    private Reply reply(Order<P, ?> order) {
         try {
-            Object value = order.carryOut(application);
+            Object value = order.carryOut(program);
             sendStatus(); // so that the drill never sees one from before the order
             return new Reply(value, null);
         } catch (Exception e) {
-            return new Reply(null, e.getMessage() == null ? e.toString() : e.getMessage());
+            String why = e.getMessage() == null ? e.toString() : e.getMessage();
+            Throwable cause = e.getCause();
+            boolean isTold = cause == null || why.contains(String.valueOf(cause.getMessage()));
+            return new Reply(null, isTold ? why : why + ": " + cause);
         }
     }
 
@@ -78,7 +99,7 @@ final class PodMain {
     }
 
     private synchronized void sendStatus() throws Exception {
-        send(new Status(application.status()));
+        send(new Status(program.status()));
     }
 
     private synchronized void send(Serializable message) {

@@ -5,16 +5,12 @@ import dev.lockstep.drill.CacheHistory.Read;
 import dev.lockstep.drill.CacheHistory.Sample;
 import dev.lockstep.drill.CacheRun.Log;
 import dev.lockstep.drill.CacheRun.Status;
-import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
-import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.function.Function;
 import java.util.function.ToLongFunction;
 import java.util.stream.IntStream;
@@ -29,14 +25,15 @@ final class Pods implements AutoCloseable {
     /** The pod that runs the older release, if there is one. It starts first, as in a rolling upgrade. */
     static final int OLDER = 1;
 
-    private static final Duration LONGEST_ORDER = Duration.ofMinutes(5);
+    /** The threads of a pod mostly wait. */
+    private static final String[] SMALL_JVM = {"-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-Xms32m"};
 
     /** A pod with fewer hits proves nothing, even if the other has many. */
     private static final int FEWEST_HITS = 200;
 
     private final List<CachedSubject> subjects;
     private final boolean hasOlder;
-    private final List<Pod> pods = new ArrayList<>();
+    private final List<Pod<Application, Status>> pods = new ArrayList<>();
     private final List<List<Sample>> samples = new ArrayList<>();
     private final long[] callsBefore;
     private final long[] failedBefore;
@@ -57,7 +54,7 @@ final class Pods implements AutoCloseable {
                 Stream.concat(subjects.stream(), Stream.of(CachedSubject.NONE)).toList();
         List<CompletableFuture<Boolean>> connected = new ArrayList<>();
         for (int number = 1; number <= DatabaseWorkload.PODS; number++) {
-            Pod pod = new Pod(number);
+            Pod<Application, Status> pod = new Pod<>(number, Application.class, SMALL_JVM);
             pods.add(pod);
             Application.Setup setup = database.setupOf(number, seed, all, redis);
             connected.add(pod.order(application -> {
@@ -89,7 +86,7 @@ final class Pods implements AutoCloseable {
 
     /** As {@link CacheRun#rush}, in all pods but one. Does not wait. */
     void rushBeside(int pod, boolean now) {
-        for (Pod other : pods) {
+        for (Pod<Application, Status> other : pods) {
             if (other.number() != pod) {
                 var unused = other.order(application -> {
                     application.rush(now);
@@ -108,26 +105,20 @@ final class Pods implements AutoCloseable {
         logs = await(orderAll(Application::logs));
     }
 
-    private <T> List<CompletableFuture<T>> orderAll(PodMain.Order<T> order) {
+    private <T> List<CompletableFuture<T>> orderAll(PodMain.Order<Application, T> order) {
         return pods.stream().map(pod -> pod.order(order)).toList();
     }
 
     private static <T> List<T> await(List<CompletableFuture<T>> replies) throws InterruptedException {
         List<T> values = new ArrayList<>();
         for (CompletableFuture<T> reply : replies) {
-            try {
-                values.add(reply.get(LONGEST_ORDER.toSeconds(), TimeUnit.SECONDS));
-            } catch (ExecutionException e) {
-                throw e.getCause() instanceof IllegalStateException why ? why : new IllegalStateException(e);
-            } catch (TimeoutException e) {
-                throw new IllegalStateException("A pod did not reply within " + DrillSettings.text(LONGEST_ORDER), e);
-            }
+            values.add(Pod.await(reply));
         }
         return values;
     }
 
     /** @param number from 1 */
-    Pod get(int number) {
+    Pod<Application, Status> get(int number) {
         return pods.get(number - 1);
     }
 
@@ -137,7 +128,7 @@ final class Pods implements AutoCloseable {
                 .filter(cache -> !subjects.get(cache).isControl());
     }
 
-    private boolean isOlder(Pod pod) {
+    private boolean isOlder(Pod<Application, Status> pod) {
         return hasOlder && pod.number() == OLDER;
     }
 
@@ -182,7 +173,7 @@ final class Pods implements AutoCloseable {
     }
 
     /** The pods whose writers the drill waits for, and times. */
-    private Stream<Pod> judged(int cache) {
+    private Stream<Pod<Application, Status>> judged(int cache) {
         return pods.stream().filter(pod -> cache == subjects.size() || !isOlder(pod));
     }
 

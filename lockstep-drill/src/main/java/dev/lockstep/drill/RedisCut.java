@@ -19,13 +19,13 @@ final class RedisCut {
     private static final long LOOK_NANOS = 1_000_000;
 
     private final LocalDeployment deployment;
-    private final Pod pod;
+    private final Pod<Application, ?> pod;
     private final Set<LinkConnection> seen = new HashSet<>();
     private final List<LinkConnection> held = new ArrayList<>();
     private final CompletableFuture<Void> watching;
     private volatile boolean healed;
 
-    RedisCut(LocalDeployment deployment, Pod pod) {
+    RedisCut(LocalDeployment deployment, Pod<Application, ?> pod) {
         this.deployment = deployment;
         this.pod = pod;
         holdNew();

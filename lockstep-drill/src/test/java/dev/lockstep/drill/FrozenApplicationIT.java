@@ -40,7 +40,7 @@ class FrozenApplicationIT {
         return ProcessHandle.current()
                 .children()
                 .filter(child ->
-                        read(Path.of("/proc/" + child.pid(), "cmdline")).contains(ApplicationMain.class.getName()))
+                        read(Path.of("/proc/" + child.pid(), "cmdline")).contains(ClientProgram.class.getName()))
                 .findAny();
     }
 
@@ -95,7 +95,7 @@ class FrozenApplicationIT {
     void aDrillWhoseApplicationDiesHasNoVerdict() {
         Drill drill = inThePause(() -> application().orElseThrow().destroyForcibly());
 
-        assertThatThrownBy(drill::run).hasMessageStartingWith("The application of the drill failed");
+        assertThatThrownBy(drill::run).hasMessageStartingWith("Pod 1 has ended");
     }
 
     private static Drill inThePause(Runnable action) {

@@ -12,7 +12,7 @@ class PodIT {
 
     @Test
     void aStoppedPodGoesOnAfterwardsByTheClockOfTheDrill() {
-        try (Pod pod = new Pod(1)) {
+        try (var pod = new Pod<>(1, Application.class)) {
             pod.order(application -> true).join();
             Runnable resume = pod.stop();
             CompletableFuture<Long> there = pod.order(application -> System.nanoTime());
@@ -25,8 +25,8 @@ class PodIT {
 
     @Test
     void aPodThatDiesFailsTheDrill() {
-        try (Pod pod = new Pod(2)) {
-            PodMain.Order<Boolean> fatal = application -> {
+        try (var pod = new Pod<>(2, Application.class)) {
+            PodMain.Order<Application, Boolean> fatal = application -> {
                 Runtime.getRuntime().halt(7);
                 return true;
             };

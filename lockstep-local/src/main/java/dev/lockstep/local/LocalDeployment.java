@@ -48,7 +48,7 @@ public final class LocalDeployment implements AutoCloseable {
         this.foundry = new Foundry(plan, binary, folder);
     }
 
-    private static Path temporaryFolder() {
+    static Path temporaryFolder() {
         byte[] name = new byte[8];
         new SecureRandom().nextBytes(name);
         return Path.of(

@@ -1,9 +1,13 @@
 package dev.lockstep.local;
 
+import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.PosixFilePermissions;
 import java.util.List;
+import java.util.function.Function;
 
 /**
  * A program beside the servers, such as an application, that can be frozen as they can. Whatever ends this JVM also ends the program,
@@ -18,11 +22,21 @@ public final class LocalProcess implements AutoCloseable {
         this.process = process;
     }
 
-    /** Starts a command line in this JVM's working folder. If there is no such program, {@link #output} ends at once. */
-    public static LocalProcess start(List<String> command) {
-        Guardian guardian = new Guardian(Path.of("").toAbsolutePath(), false);
+    /**
+     * Starts a program in this JVM's working folder. If there is no such program, {@link #output} ends at once.
+     *
+     * @param command gives the command line. It gets an empty folder, which is removed when the program is
+     */
+    public static LocalProcess start(Function<Path, List<String>> command) {
+        Path folder = LocalDeployment.temporaryFolder();
+        Guardian guardian = new Guardian(folder, true);
         try {
-            return new LocalProcess(guardian, ServerProcess.withPipes(guardian, command));
+            Files.createDirectory(
+                    folder, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+            return new LocalProcess(guardian, ServerProcess.withPipes(guardian, command.apply(folder)));
+        } catch (IOException e) {
+            guardian.close();
+            throw new LocalRedisException("Cannot make the folder " + folder, e);
         } catch (RuntimeException e) {
             guardian.close();
             throw e;

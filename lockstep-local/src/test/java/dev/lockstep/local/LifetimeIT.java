@@ -45,7 +45,7 @@ class LifetimeIT {
             List<Long> pids = new ArrayList<>(
                     redis.servers().stream().map(LocalServer::pid).toList());
             if (words.contains("application")) {
-                LocalProcess application = LocalProcess.start(List.of("cat"));
+                LocalProcess application = LocalProcess.start(folder -> List.of("cat"));
                 application.pause();
                 pids.add(application.pid());
             }
