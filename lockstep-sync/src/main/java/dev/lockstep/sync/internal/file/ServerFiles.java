@@ -11,10 +11,15 @@ import org.jspecify.annotations.Nullable;
  *
  * @param name the file or the manifest, for messages
  * @param parts in the order in which a server loads them
- * @param slots of the keys that count; null if all do
+ * @param slots of the keys that count; null if all do. Shards of a backup share the slots that were moving
+ * @param importing those of its slots that it did not own yet. A key that their owner has too is taken from the owner
  */
 public record ServerFiles(
-        Path name, List<Part> parts, @Nullable BitSet slots) {
+        Path name, List<Part> parts, @Nullable BitSet slots, BitSet importing) {
+
+    public ServerFiles(Path name, List<Part> parts, @Nullable BitSet slots) {
+        this(name, parts, slots, new BitSet());
+    }
 
     /**
      * A snapshot, commands, or a snapshot with commands after it.
