@@ -55,7 +55,7 @@ class ArchitectureTest {
             "watch",
             "Watch Http",
             "topology nearcache sync drill doctor cli local",
-            "TopologyWatcher Drill CopyDrill DatabaseDrill Application Sync Verify Observation Asker Deadline Flow NodeProxy"
+            "TopologyWatcher Drill CopyDrill DatabaseDrill Application Sync Verify Observation Asker Deadline Flow NodeProxy Until"
                     + " ClientProgram Certificates RepeatedComparison WatcherLoop TopologyMonitor Load LoadRun LoadProgress Restore FileCheck Backup BackupAge");
 
     /** The drill draws only from a seed; sync draws keys of hashes, and names. */
