@@ -1,7 +1,14 @@
 package dev.lockstep.cli;
 
 import dev.lockstep.sync.Restore;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
 import java.math.BigDecimal;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -14,6 +21,12 @@ record RestoreFacts(
         @Nullable String name,
         @Nullable LoadFacts load,
         List<Folder> folders) {
+
+    /** Beside the default port, which a living server may have. */
+    private static final int FIRST_PORT = 6380;
+
+    /** A snapshot's magic, and the notes that name its server's release. */
+    private static final int HEAD = 64;
 
     record Folder(String path, String slots) {}
 
@@ -34,9 +47,10 @@ record RestoreFacts(
         if (load != null) {
             load.print(output);
         }
+        int port = FIRST_PORT;
         for (Folder folder : folders) {
-            output.line("redis-server --appendonly yes --dir '" + folder.path.replace("'", "'\\''") + "'"
-                    + (folders.size() > 1 ? "  # slots " + folder.slots : ""));
+            output.line(server(Path.of(folder.path)) + " --appendonly yes --dir '" + folder.path.replace("'", "'\\''")
+                    + "'" + (folders.size() > 1 ? " --port " + port++ + "  # slots " + folder.slots : ""));
         }
         String when = time + " (" + BigDecimal.valueOf(epochMillis, 3) + ")";
         if (load != null && !load.damage().isEmpty()) {
@@ -47,6 +61,23 @@ record RestoreFacts(
         } else {
             output.line("This is a moment by the clock, " + when
                     + ": each shard was in its state then, give or take some milliseconds.");
+        }
+    }
+
+    /** The program that has written the snapshot of a folder. Valkey before 9 has the magic of Redis, but a note of its own. */
+    private static String server(Path folder) {
+        try (DirectoryStream<Path> snapshots = Files.newDirectoryStream(folder.resolve("appendonlydir"), "*.rdb")) {
+            for (Path snapshot : snapshots) {
+                try (InputStream in = Files.newInputStream(snapshot)) {
+                    String head = new String(in.readNBytes(HEAD), StandardCharsets.ISO_8859_1);
+                    if (head.startsWith("VALKEY") || head.contains("valkey-ver")) {
+                        return "valkey-server";
+                    }
+                }
+            }
+            return "redis-server";
+        } catch (IOException e) {
+            throw new UncheckedIOException(folder + " was written, but cannot be read: " + e + ". Check its disk", e);
         }
     }
 }
