@@ -55,14 +55,14 @@ class ArchitectureTest {
             "watch",
             "Watch Http",
             "topology nearcache sync drill doctor cli local",
-            "TopologyWatcher Drill CopyDrill DatabaseDrill Application Sync Verify Observation Asker Deadline Flow NodeProxy Until"
-                    + " ClientProgram Certificates RepeatedComparison WatcherLoop TopologyMonitor Load LoadRun LoadProgress Restore FileCheck Backup BackupAge");
+            "TopologyWatcher Drill CopyDrill DatabaseDrill Application Sync Verify Observation Asker Deadline Flow NodeProxy"
+                    + " ClientProgram Certificates RepeatedComparison WatcherLoop TopologyMonitor Load LoadRun LoadProgress Restore FolderCheck Backup BackupAge VerifyCommand Until");
 
     /** The drill draws only from a seed; sync draws keys of hashes, and names. */
     private static final Map<String, String> RANDOM = Map.of(
             "topology client nearcache", "",
             "drill", "CopyPlan CopyWorkload Crew DatabaseWorkload Schedule Workload",
-            "sync", "TargetFacts SpoolRecord SyncSettings Verify",
+            "sync", "TargetFacts Serial SpoolRecord SyncSettings Verify",
             "readthrough", "CachedDatabase");
 
     private static final String CLIENT_ROOMS =

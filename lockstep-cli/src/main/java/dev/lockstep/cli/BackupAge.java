@@ -1,6 +1,7 @@
 package dev.lockstep.cli;
 
 import dev.lockstep.doctor.BackupReport;
+import dev.lockstep.sync.BackupListing;
 import dev.lockstep.sync.BackupState;
 import dev.lockstep.sync.SyncException;
 import java.nio.file.Path;
@@ -19,12 +20,17 @@ final class BackupAge {
             order = 6)
     private Duration most = Duration.ofMinutes(10);
 
-    /** Reads no file of data, and asks no server. */
+    /** Compares no checksum of data, and asks no server. */
     BackupReport examine(Path folder) {
         String name = folder.toAbsolutePath().toString();
         try {
-            return BackupState.find(folder)
-                    .map(state -> BackupReport.of(name, content(state), most, Instant.now()))
+            return BackupListing.find(folder)
+                    .map(listing -> BackupReport.of(
+                            name,
+                            content(listing.state()),
+                            listing.upload().map(BackupAge::upload).orElse(null),
+                            most,
+                            Instant.now()))
                     .orElseGet(() -> BackupReport.absent(name));
         } catch (SyncException e) {
             return BackupReport.unreadable(name, String.valueOf(e.getMessage()));
@@ -39,5 +45,14 @@ final class BackupAge {
                 state.bytes(),
                 state.gaps().size(),
                 state.damage());
+    }
+
+    private static BackupReport.Upload upload(BackupListing.Upload upload) {
+        return new BackupReport.Upload(
+                upload.since(),
+                upload.lag().toSeconds(),
+                upload.reaches().orElse(null),
+                upload.failingSince().orElse(null),
+                upload.failingSince().isPresent() ? upload.failure() : null);
     }
 }

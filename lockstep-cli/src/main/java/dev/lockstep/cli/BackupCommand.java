@@ -1,5 +1,6 @@
 package dev.lockstep.cli;
 
+
 import dev.lockstep.sync.Backup;
 import dev.lockstep.sync.BackupListener;
 import dev.lockstep.sync.BackupState;
@@ -14,6 +15,7 @@ import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.event.Level;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 
@@ -25,7 +27,7 @@ import picocli.CommandLine.Option;
         abbreviateSynopsis = true,
         description = {
             "Keeps a snapshot of each shard and every later write in a folder, until you press Ctrl-C.",
-            "restore brings back any second from it. It reads from replicas where it can, and writes nothing to the"
+            "restore brings back a moment of it. It reads from replicas where it can, and writes nothing to the"
                     + " source. If the command is stopped or killed, start it again: it continues."
         },
         footer = {
@@ -42,17 +44,15 @@ import picocli.CommandLine.Option;
 final class BackupCommand implements Callable<Integer> {
     private static final String NOT_IN_IT = "A backup has keys and functions, but no ACL users and no settings.";
     private static final List<String> NOT_FOR_A_MOMENT =
-            List.of("--every", "--keep", "--moment-every", "--pack", "--after", "--once");
+            List.of("--every", "--keep", "--moment-every", "--pack", "--after", "--upload-lag", "--once");
 
     @Option(
             names = "--from",
             paramLabel = "URI",
-            required = true,
-            description = "The deployment, best in quotes.",
+            description = "The deployment, best in quotes. Only --release needs none.",
             converter = DeploymentConverter.OfSource.class,
             order = 1)
-    @SuppressWarnings("NullAway.Init") // picocli sets it
-    private Deployment from;
+    private @Nullable Deployment from;
 
     @Option(
             names = "--dir",
@@ -74,10 +74,18 @@ final class BackupCommand implements Callable<Integer> {
     @Option(
             names = "--keep",
             paramLabel = "TIME",
-            description = "How long moments are kept. The latest sound one always stays. Default: 7d.",
+            description =
+                    "How long moments are kept, such as 30d. The two latest runs always stay. Default: as before in this folder; 7d in a new one.",
             converter = Durations.class,
             order = 4)
     private Duration keep = Duration.ofDays(7);
+
+    @Option(
+            names = "--release",
+            paramLabel = "NAME",
+            description = "Only let the pinned moment before a loss of keys expire, and end.",
+            order = 6)
+    private @Nullable String release;
 
     @Option(
             names = "--moment-every",
@@ -107,6 +115,14 @@ final class BackupCommand implements Callable<Integer> {
                     "Run this program in the folder for each closed file, with the file's path as its one argument.",
             order = 9)
     private @Nullable Path after;
+
+    @Option(
+            names = "--upload-lag",
+            paramLabel = "TIME",
+            description = "By how much the copy of --after may be behind, 1m at least. Default: 1h.",
+            converter = Durations.class,
+            order = 9)
+    private Duration uploadLag = Duration.ofHours(1);
 
     @Option(names = "--ignore-source-memory", description = "As for sync.", order = 10)
     private boolean ignoreSourceMemory;
@@ -141,6 +157,12 @@ final class BackupCommand implements Callable<Integer> {
         if (log) {
             Logging.asService();
         }
+        if (release != null) {
+            Backup.release(folder, release);
+            output.tell(Level.INFO, "The moment '" + release + "' now expires as any other");
+            printState(output);
+            return ExitCode.OK.code();
+        }
         Backup backup = plan(output);
         return StopSignal.stops(
                 once || moment != null ? ExitCode.INTERRUPTED : ExitCode.OK,
@@ -155,9 +177,16 @@ final class BackupCommand implements Callable<Integer> {
     private Backup plan(Output output) {
         try {
             common.refuse(moment == null ? List.of() : NOT_FOR_A_MOMENT, "--moment; give it to the backup that runs");
-            Backup backup = Backup.of(from, folder)
+            if (from == null) {
+                throw new IllegalArgumentException("Missing required option: '--from=URI'");
+            }
+            if (uploadLag.toMinutes() < 1) {
+                throw new IllegalArgumentException(
+                        "--upload-lag is " + uploadLag.toSeconds() + " s; expected 1m or more");
+            }
+            Backup backup = withKeep(Backup.of(from, folder), output)
                     .every(every)
-                    .keep(keep)
+                    .uploadLag(uploadLag)
                     .pack(pack)
                     .ignoreSourceMemory(ignoreSourceMemory)
                     .psyncCommand(psyncCommand)
@@ -183,6 +212,21 @@ final class BackupCommand implements Callable<Integer> {
         } catch (IllegalArgumentException e) {
             throw common.misuse(e);
         }
+    }
+
+    private Backup withKeep(Backup backup, Output output) {
+        if (!common.isGiven("--keep")) {
+            return backup;
+        }
+        String number = common.typed("--keep");
+        if (!number.matches("[\\d.]+") || keep.toHours() >= 1) {
+            return backup.keep(keep);
+        }
+        output.tell(
+                Level.WARN,
+                "--keep " + number + " has no unit, and would keep only " + number + " seconds. So this backup deletes"
+                        + " nothing. Write " + number + "d for days, or " + number + "s if you mean it");
+        return backup.delete(false);
     }
 
     private void run(Backup backup, Output output) throws InterruptedException {

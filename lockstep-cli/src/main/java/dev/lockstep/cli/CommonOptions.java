@@ -1,5 +1,6 @@
 package dev.lockstep.cli;
 
+
 import java.util.List;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;
@@ -67,5 +68,10 @@ final class CommonOptions {
 
     boolean isDebug() {
         return debug;
+    }
+
+    /** The value of an option that is given, before it was converted. */
+    String typed(String option) {
+        return command.findOption(option).stringValues().get(0);
     }
 }

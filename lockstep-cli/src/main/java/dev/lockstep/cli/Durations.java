@@ -35,6 +35,17 @@ final class Durations implements ITypeConverter<Duration> {
         return Duration.ofMillis(Math.round(millis));
     }
 
+    /** In the largest unit of which it is a whole number, and at least in seconds. */
+    static String text(Duration time) {
+        long seconds = time.toSeconds();
+        if (seconds == 0 || seconds % 60 != 0) {
+            return seconds + "s";
+        }
+        return seconds % 86_400 == 0
+                ? time.toDays() + "d"
+                : seconds % 3_600 == 0 ? time.toHours() + "h" : time.toMinutes() + "m";
+    }
+
     private static TypeConversionException wrong(String text) {
         return new TypeConversionException(
                 "'" + text + "' is not a time above zero; expected a number of seconds or one with ms, s, m, h or d,"

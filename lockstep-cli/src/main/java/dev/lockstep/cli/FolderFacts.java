@@ -2,6 +2,7 @@ package dev.lockstep.cli;
 
 import dev.lockstep.sync.BackupState;
 import dev.lockstep.sync.FileCheck;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Locale;
@@ -21,13 +22,45 @@ record FolderFacts(
         List<Gap> gaps,
         List<String> damage,
         List<String> warnings,
-        @Nullable VerifyFacts deep) {
+        @Nullable VerifyFacts deep,
+        @Nullable Age maxAge) {
 
-    record Moment(String name, String time) {}
+    record Moment(String name, String time) {
+        static Moment of(BackupState.Moment moment) {
+            return new Moment(moment.name(), moment.time().toString());
+        }
+    }
 
-    record Gap(String from, String to, String why) {}
+    record Gap(String from, String to, String why) {
+        static Gap of(BackupState.Gap gap) {
+            return new Gap(gap.from().toString(), gap.to().toString(), gap.why());
+        }
+    }
 
-    static FolderFacts of(FileCheck check, @Nullable VerifyFacts deep) {
+    /** The answer to {@code --max-age}. */
+    record Age(boolean ok, @Nullable String restores, String why) {
+
+        /** A clock that is less ahead does no harm. */
+        private static final Duration CLOCKS_APART = Duration.ofMinutes(5);
+
+        static Age of(Optional<Instant> restores, Duration most, Instant now) {
+            if (restores.isEmpty()) {
+                return new Age(false, null, "the latest moment cannot be restored");
+            }
+            Instant time = restores.get();
+            if (time.isAfter(now.plus(CLOCKS_APART))) {
+                return new Age(false, time.toString(), "the latest moment is in the future, so its age is not known");
+            }
+            boolean ok = !time.plus(most).isBefore(now);
+            return new Age(
+                    ok,
+                    time.toString(),
+                    "the latest moment can be restored, " + (ok ? "and is not" : "but is") + " older than "
+                            + Durations.text(most));
+        }
+    }
+
+    static FolderFacts of(FileCheck check, @Nullable VerifyFacts deep, @Nullable Age maxAge) {
         Optional<BackupState> backup = check.backup();
         return new FolderFacts(
                 1,
@@ -39,15 +72,16 @@ record FolderFacts(
                 backup.flatMap(BackupState::latest).map(Instant::toString).orElse(null),
                 backup.stream()
                         .flatMap(state -> state.moments().stream())
-                        .map(moment -> new Moment(moment.name(), moment.time().toString()))
+                        .map(Moment::of)
                         .toList(),
                 backup.stream()
                         .flatMap(state -> state.gaps().stream())
-                        .map(gap -> new Gap(gap.from().toString(), gap.to().toString(), gap.why()))
+                        .map(Gap::of)
                         .toList(),
                 check.damage(),
                 check.warnings(),
-                deep);
+                deep,
+                maxAge);
     }
 
     void print(Output output) {
@@ -59,6 +93,9 @@ record FolderFacts(
         }
         gaps.forEach(gap -> output.line("  gap: from " + gap.from + " to " + gap.to + ", because " + gap.why));
         moments.forEach(moment -> output.line("  exact moment: " + moment.name + ", " + moment.time));
+        if (maxAge != null) {
+            output.line((maxAge.ok ? "OK: " : "FAILED: ") + maxAge.why);
+        }
         if (deep != null) {
             output.line("");
             output.line("The restored data beside the living deployment. What was written since then differs too:");

@@ -1,5 +1,7 @@
 package dev.lockstep.cli;
 
+
+import dev.lockstep.sync.BackupListing;
 import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.Load;
 import dev.lockstep.sync.Restore;
@@ -9,6 +11,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.Locale;
 import java.util.concurrent.Callable;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -94,6 +97,12 @@ final class RestoreCommand implements Callable<Integer> {
             order = 2)
     private @Nullable Path into;
 
+    @Option(
+            names = "--list",
+            description = "Only list what can be restored: times, keys, sizes, gaps, and losses of keys.",
+            order = 2)
+    private boolean list;
+
     @Mixin
     private final KeyChoice keys = new KeyChoice();
 
@@ -128,7 +137,8 @@ final class RestoreCommand implements Callable<Integer> {
 
     @Option(
             names = "--salvage",
-            description = "Restore each shard up to the first damage of its files. Default: restore nothing.",
+            description =
+                    "If the moment is missing or damaged, restore each shard as far as it goes. Default: restore nothing.",
             order = 13)
     private boolean salvage;
 
@@ -144,6 +154,9 @@ final class RestoreCommand implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         Output output = common.output();
+        if (list) {
+            return list(output);
+        }
         LoadProgress progress = new LoadProgress(output, Duration.ofSeconds(1));
         return StopSignal.stops(ExitCode.INTERRUPTED, () -> {
             RestoreFacts facts;
@@ -152,7 +165,8 @@ final class RestoreCommand implements Callable<Integer> {
             } else if (into != null && to == null) {
                 facts = write(into, progress);
             } else {
-                throw common.misuse(new IllegalArgumentException("Give either --to URI or --into FOLDER"));
+                throw common.misuse(new IllegalArgumentException(
+                        "Give either --to URI or --into FOLDER; or --list to see what can be restored"));
             }
             if (json) {
                 output.json(facts);
@@ -160,12 +174,30 @@ final class RestoreCommand implements Callable<Integer> {
                 facts.print(output);
             }
             LoadFacts load = facts.load();
-            return load == null ? ExitCode.OK : load.exitCode();
+            return !facts.leftOut().isEmpty() ? ExitCode.FINDINGS : load == null ? ExitCode.OK : load.exitCode();
         });
     }
 
+    private int list(Output output) {
+        try {
+            common.refuse(
+                    Stream.concat(Stream.of("--until", "--to", "--into", "--expiry"), ONLY_FOR_A_TARGET.stream())
+                            .toList(),
+                    "--list");
+        } catch (IllegalArgumentException e) {
+            throw common.misuse(e);
+        }
+        BackupList facts = BackupList.of(BackupListing.of(folder));
+        if (json) {
+            output.json(facts);
+        } else {
+            facts.print(output);
+        }
+        return ExitCode.OK.code();
+    }
+
     private RestoreFacts load(Deployment target, LoadProgress progress) throws InterruptedException {
-        Restore moment = until.in(folder);
+        Restore moment = until.in(folder, salvage);
         Load load;
         try {
             load = (expiry == Expiry.AS_THEN ? moment.asThenTo(target) : moment.to(target))
@@ -192,7 +224,7 @@ final class RestoreCommand implements Callable<Integer> {
         } catch (IllegalArgumentException e) {
             throw common.misuse(e);
         }
-        Restore moment = until.in(folder);
+        Restore moment = until.in(folder, false);
         return RestoreFacts.of(moment, null, moment.into(folders, progress));
     }
 }

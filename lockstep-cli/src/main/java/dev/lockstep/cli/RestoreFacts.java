@@ -1,5 +1,6 @@
 package dev.lockstep.cli;
 
+
 import dev.lockstep.sync.Restore;
 import java.io.IOException;
 import java.io.InputStream;
@@ -20,7 +21,8 @@ record RestoreFacts(
         boolean exact,
         @Nullable String name,
         @Nullable LoadFacts load,
-        List<Folder> folders) {
+        List<Folder> folders,
+List<String> leftOut) {
 
     /** Beside the default port, which a living server may have. */
     private static final int FIRST_PORT = 6380;
@@ -40,7 +42,7 @@ record RestoreFacts(
                 load,
                 folders.stream()
                         .map(folder -> new Folder(folder.path().toAbsolutePath().toString(), folder.slots()))
-                        .toList());
+                        .toList(), moment.leftOut());
     }
 
     void print(Output output) {
@@ -53,11 +55,16 @@ record RestoreFacts(
                     + "'" + (folders.size() > 1 ? " --port " + port++ + "  # slots " + folder.slots : ""));
         }
         String when = time + " (" + BigDecimal.valueOf(epochMillis, 3) + ")";
-        if (load != null && !load.damage().isEmpty()) {
+        if (!leftOut.isEmpty()) {
+            leftOut.forEach(part -> output.line("Left out: " + part + "."));
+            output.line("This is no moment: each shard is restored as far as it goes, the latest up to " + when + ".");
+        } else if (load != null && !load.damage().isEmpty()) {
             output.line("Because of the damage, this is not the whole moment " + when + ".");
         } else if (exact) {
             output.line(
                     "This is the exact moment '" + name + "', " + when + ": all shards were in this state at once.");
+        } else if (name != null) {
+            output.line("This is the moment '" + name + "', " + when + ": the last one before that loss of keys.");
         } else {
             output.line("This is a moment by the clock, " + when
                     + ": each shard was in its state then, give or take some milliseconds.");

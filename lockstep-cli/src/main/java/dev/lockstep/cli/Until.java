@@ -1,5 +1,8 @@
 package dev.lockstep.cli;
 
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+
 import dev.lockstep.sync.BackupState;
 import dev.lockstep.sync.Restore;
 import java.nio.file.Path;
@@ -8,16 +11,24 @@ import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ITypeConverter;
 
-/** What {@code --until} names: a time, the name of an exact moment, or with neither the latest moment. */
-record Until(@Nullable Instant time, @Nullable String name) {
+/**
+ * What {@code --until} names: a time, the name of a moment, or with neither the latest moment.
+ *
+ * @param occurrence the number after {@code #}, for a time or a name that the backup has several times; 0 if there is none
+ */
+record Until(@Nullable Instant time, @Nullable String name, int occurrence) {
 
-    static final Until LATEST = new Until(null, null);
+    static final Until LATEST = new Until(null, null, 0);
 
-    Restore in(Path folder) {
+    private static final Pattern NUMBERED = Pattern.compile("(.*?) *#([1-9]\\d{0,5})");
+
+    Restore in(Path folder, boolean salvages) {
+        Restore.Choice choice = Restore.from(folder).salvage(salvages);
+        choice = occurrence == 0 ? choice : choice.occurrence(occurrence);
         if (time != null) {
-            return Restore.at(folder, time);
+            return choice.at(time);
         }
-        return name == null || meansLatest(name, folder) ? Restore.latest(folder) : Restore.named(folder, name);
+        return name == null || meansLatest(name, folder) ? choice.latest() : choice.named(name);
     }
 
     /** No moment has the present time yet, so "now" is the latest one too. A moment that has such a name wins. */
@@ -41,10 +52,12 @@ record Until(@Nullable Instant time, @Nullable String name) {
 
         @Override
         public Until convert(String typed) {
-            String text = typed.strip();
+            Matcher numbered = NUMBERED.matcher(typed.strip());
+            String text = numbered.matches() ? numbered.group(1) : typed.strip();
+            int occurrence = numbered.matches() ? Integer.parseInt(numbered.group(2)) : 0;
             return text.matches("[A-Za-z]\\S*")
-                    ? new Until(null, text)
-                    : new Until(TypedTime.parse(text, clock.get()), null);
+                    ? new Until(null, text, occurrence)
+                    : new Until(TypedTime.parse(text, clock.get()), null, occurrence);
         }
     }
 }

@@ -1,12 +1,17 @@
 package dev.lockstep.cli;
 
+import dev.lockstep.sync.BackupState;
 import dev.lockstep.sync.FileCheck;
+import dev.lockstep.sync.FolderCheck;
 import dev.lockstep.sync.Load;
+import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.verify.Verify;
 import dev.lockstep.sync.verify.VerifyResult;
 import java.nio.file.Path;
 import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
@@ -73,6 +78,16 @@ final class VerifyCommand implements Callable<Integer> {
                             + " which that differs from the living deployment --from.",
             order = 2)
     private boolean deep;
+
+    @Option(
+            names = "--max-age",
+            paramLabel = "TIME",
+            description =
+                    "With the FOLDER of a backup, for a monitor: exit with 0 if its latest moment can be restored and is not older than this,"
+                            + " whatever gaps lie before. Else with 3.",
+            converter = Durations.class,
+            order = 2)
+    private @Nullable Duration maxAge;
 
     @Mixin
     private final DeploymentPair pair = new DeploymentPair();
@@ -153,25 +168,42 @@ final class VerifyCommand implements Callable<Integer> {
         } catch (IllegalArgumentException e) {
             throw common.misuse(e);
         }
-        FileCheck check = FileCheck.of(files, progress);
+        FolderCheck found = examine(files, progress);
+        FileCheck check = found.files();
         VerifyFacts compared = null;
         if (load != null && verify != null && check.verdict().compareTo(FileCheck.Verdict.GAPS) <= 0) {
             load.listener(progress).run();
             compared = VerifyFacts.of(pair, keys, compare(verify, output));
         }
-        FolderFacts facts = FolderFacts.of(check, compared);
+        FolderFacts.Age age = maxAge == null ? null : FolderFacts.Age.of(found.restores(), maxAge, Instant.now());
+        FolderFacts facts = FolderFacts.of(check, compared, age);
         if (json) {
             output.json(facts);
         } else {
             facts.print(output);
         }
-        return check.verdict() == FileCheck.Verdict.SOUND ? ExitCode.OK : ExitCode.FINDINGS;
+        return (age == null ? check.verdict() == FileCheck.Verdict.SOUND : age.ok()) ? ExitCode.OK : ExitCode.FINDINGS;
+    }
+
+    /** For a monitor, a folder that is gone or cannot be read is a finding too. */
+    private FolderCheck examine(Path files, LoadProgress progress) throws InterruptedException {
+        if (maxAge == null) {
+            return FolderCheck.of(files, progress);
+        }
+        try {
+            BackupState.of(files); // refuses the files of servers, which have no age
+            return FolderCheck.of(files, progress);
+        } catch (SyncException e) {
+            return new FolderCheck(
+                    new FileCheck(Optional.empty(), 0, 0, 0, List.of(String.valueOf(e.getMessage())), List.of()),
+                    Optional.empty());
+        }
     }
 
     private Verify plan() {
         try {
             common.refuse(
-                    folder == null ? List.of("--deep") : List.of("--fail-on-empty"),
+                    folder == null ? List.of("--deep", "--max-age") : List.of("--fail-on-empty"),
                     folder == null ? "two deployments; name a FOLDER too" : "a FOLDER");
             for (String option : List.of("--from", "--to")) {
                 if (!common.isGiven(option)) {

@@ -6,6 +6,7 @@ import static org.awaitility.Awaitility.await;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.sync.BackupListing;
 import dev.lockstep.sync.BackupState;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.topology.internal.KeySlot;
@@ -18,6 +19,7 @@ import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
 import java.util.Collections;
+import java.util.Comparator;
 import java.util.Iterator;
 import java.util.List;
 import java.util.Locale;
@@ -35,8 +37,8 @@ import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
 /**
- * A backup of a cluster under full load, with a failover, a killed backup and moved slots in a drawn order. Its moments are restored,
- * and compared with a {@link WriteHistory}.
+ * A backup of a cluster under full load, with a failover, a killed backup, moved slots and an open slot in a drawn order. Then the
+ * cluster is flushed and restored while the backup runs. Its moments are restored, and compared with a {@link WriteHistory}.
  */
 @Tag("long")
 @EnabledIfSystemProperty(named = "lockstep.backup.seed", matches = "\\d+")
@@ -52,7 +54,8 @@ class BackupCampaignIT {
         FAILOVER,
         KILLED_BACKUP,
         MOVED_SLOTS,
-        EXACT_MOMENT
+        EXACT_MOMENT,
+        OPEN_SLOT
     }
 
     private final long seed = Long.getLong("lockstep.backup.seed", 0);
@@ -67,7 +70,9 @@ class BackupCampaignIT {
     /** The shard of each list before and after the move of slots. */
     private final List<int[]> shardOfList = new ArrayList<>();
 
+    private long movingAt;
     private long movedAt;
+    private Runnable closeSlot = () -> {};
 
     private Path folder() {
         return temp.resolve("backup");
@@ -114,8 +119,10 @@ class BackupCampaignIT {
             int writes = history.stop();
             Instant ended = Instant.now();
             awaitMomentAfter(ended.plusMillis(NEAR_MILLIS));
+            BitSet atTheEnd = WriteHistory.read(source);
+            flushAndRestore(atTheEnd);
             backup.end("TERM");
-            String figures = check(history, began, ended);
+            String figures = check(history, atTheEnd, began, ended);
             System.out.printf(
                     Locale.ROOT,
                     "seed %d: %s; %d writes in %d s, %d a second; %s%n",
@@ -153,9 +160,24 @@ class BackupCampaignIT {
                         .filter(each -> owners[each] == primary.port())
                         .boxed()
                         .toList();
+                movingAt = System.currentTimeMillis();
                 assertThat(source.moveSlots(primary, other, slots).run()).isTrue();
                 movedAt = System.currentTimeMillis();
                 noteShards();
+            }
+            case OPEN_SLOT -> {
+                LocalServer other = source.primaries().stream()
+                        .filter(one -> one != primary)
+                        .findFirst()
+                        .orElseThrow();
+                other.command(
+                        "CLUSTER",
+                        "SETSLOT",
+                        "" + slot,
+                        "IMPORTING",
+                        String.valueOf(primary.command("CLUSTER", "MYID")));
+                closeSlot =
+                        () -> source.primaries().forEach(one -> one.command("CLUSTER", "SETSLOT", "" + slot, "STABLE"));
             }
             case EXACT_MOMENT -> {
                 Run run = Run.of(
@@ -163,6 +185,25 @@ class BackupCampaignIT {
                 assertThat(run.code()).as(run.err()).isZero();
             }
         }
+    }
+
+    /** The night itself. The latest moment then has the writes of that restore. */
+    private void flushAndRestore(BitSet before) {
+        closeSlot.run();
+        source.flushAll();
+        await().atMost(BOUND)
+                .until(() -> BackupListing.of(folder()).incidents().stream().anyMatch(BackupListing.Incident::pinned));
+        String name = BackupListing.of(folder()).incidents().stream()
+                .filter(BackupListing.Incident::pinned)
+                .findFirst()
+                .orElseThrow()
+                .moment();
+        Run run = restore(source, "--until", name);
+        assertThat(run.code()).as(run.err()).isZero();
+        assertThat(WriteHistory.read(source).equals(before))
+                .as("whether the source has its data back")
+                .isTrue();
+        awaitMomentAfter(Instant.now().plusMillis(NEAR_MILLIS));
     }
 
     private void noteShards() {
@@ -187,8 +228,7 @@ class BackupCampaignIT {
         return ((Long) reply).intValue();
     }
 
-    private String check(WriteHistory history, Instant began, Instant ended) {
-        BitSet atTheEnd = WriteHistory.read(source);
+    private String check(WriteHistory history, BitSet atTheEnd, Instant began, Instant ended) {
         BitSet lost = history.lostBy(atTheEnd);
         assertThat(lost.stream())
                 .as("only the failover loses writes")
@@ -223,6 +263,7 @@ class BackupCampaignIT {
                 .boxed()
                 .toList());
         Collections.shuffle(seconds, random);
+        seconds.sort(Comparator.comparing(second -> !isInMove(second * 1000))); // those are the hardest
         int restored = 0;
         int inGaps = 0;
         int late = 0;
@@ -244,7 +285,7 @@ class BackupCampaignIT {
             }
             assertThat(run.out()).containsAnyOf("a moment by the clock", "exact moment");
             BitSet numbers = WriteHistory.read(target);
-            int[] shards = shardOfList.get(second * 1000 < movedAt ? 0 : 1);
+            int[] shards = shardsAt(second * 1000);
             for (int shard : IntStream.of(shards).distinct().toArray()) {
                 WriteHistory.Span span = history.span(numbers, list -> shards[list] == shard, lost);
                 long away = Math.max(span.from() - second * 1000, second * 1000 - span.to());
@@ -259,6 +300,22 @@ class BackupCampaignIT {
         assertThat(restored).isEqualTo(DRAWN_SECONDS);
         return inGaps + " drawn seconds in gaps, " + late + " with a late moment; the others at most " + furthest
                 + " ms away";
+    }
+
+    private boolean isInMove(long millis) {
+        return millis >= movingAt && millis < movedAt + NEAR_MILLIS;
+    }
+
+    /** A list that may be on either of two shards counts as a shard of its own. */
+    private int[] shardsAt(long millis) {
+        int[] before = shardOfList.get(0);
+        int[] after = shardOfList.get(shardOfList.size() - 1);
+        if (isInMove(millis)) {
+            return IntStream.range(0, before.length)
+                    .map(list -> before[list] == after[list] ? before[list] : -1 - list)
+                    .toArray();
+        }
+        return millis < movedAt ? before : after;
     }
 
     private Run restore(LocalDeployment target, String... more) {

@@ -84,21 +84,70 @@ class BackupCommandIT {
             assertThat(json(old).at("/findings/0/kind").asString()).isEqualTo("backup-old");
             Released.holds("status-backup", old);
 
-            Files.delete(Path.of(folder, "shard-0/run-1/appendonlydir/appendonly.aof.1.base.rdb"));
+            try (Stream<Path> runs = Files.list(Path.of(folder, "shard-0"))) {
+                Files.delete(runs.findFirst().orElseThrow().resolve("appendonlydir/appendonly.aof.1.base.rdb"));
+            }
+            assertThat(Run.of("verify", folder, "--max-age=26h").code()).isEqualTo(3);
             assertThat(Run.of("doctor", from, "--backup", folder).out())
                     .contains("WARN  no-backup", "WARN  backup-damaged", "lockstep verify " + folder);
             assertThat(Run.of("verify", folder).code()).isEqualTo(3);
             Released.holds("verify-damaged", Run.of("verify", folder, "--json"));
 
-            Path head = Files.writeString(Path.of(folder, "lockstep-backup"), "lockstep-backup 2\n");
+            Path head = Files.writeString(Path.of(folder, "lockstep-backup"), "lockstep-backup 3\n");
             Run doctor = Run.of("doctor", from, "--backup", folder, "--json");
             Released.holds("doctor-backup", doctor.out(), "deployments");
             JsonNode newer = json(doctor).at("/backups/0/findings/0");
             assertThat(newer.get("code").asString()).isEqualTo("backup-unreadable");
-            assertThat(newer.get("seen").asString()).contains("format 2");
+            assertThat(newer.get("seen").asString()).contains("format 3");
             assertThat(Run.of("backup", "--from", from, "--dir", head.toString())
                             .err())
                     .contains("is a file; expected");
+        }
+    }
+
+    @Test
+    void aMonitorAndAnOperatorSeeTwoNightsAndAFlush() {
+        try (LocalDeployment source = source();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            String from = source.uri() + SLOW;
+            String folder = temp.resolve("backup").toString();
+            source.primary().command("SET", "key", "value");
+            Run.of("backup", "--from", from, "--dir", folder, "--once", "--keep=90d");
+            source.primary().command("FLUSHALL");
+            assertThat(Run.of("backup", "--from", from, "--dir", folder, "--once", "--keep=7")
+                            .err())
+                    .contains("--keep 7 has no unit", "FLUSHALL", "--until before-flushall-");
+
+            assertThat(Run.of("verify", folder).code()).as("a gap").isEqualTo(3);
+            assertThat(Run.of("verify", folder, "--max-age=26h").code()).isZero();
+            assertThat(Run.of("verify", folder, "--max-age=1ms").code()).isEqualTo(3);
+            assertThat(Run.of("verify", folder + "-gone", "--max-age=26h").code())
+                    .isEqualTo(3);
+
+            JsonNode list = json(Run.of("restore", folder, "--list", "--json"));
+            assertThat(list.get("keepSeconds").asLong())
+                    .isEqualTo(Duration.ofDays(90).toSeconds());
+            assertThat(list.at("/periods/0/lastKeys").asLong()).isOne();
+            String before = list.at("/incidents/0/moment").asString();
+            assertThat(Run.of("restore", folder, "--list").out())
+                    .contains("a gap, because the backup was not running", before, "It is pinned");
+            assertThat(Run.of("restore", folder, "--until", before + "#1", "--to", target.uri() + SLOW)
+                            .code())
+                    .isZero();
+            assertThat(target.primary().command("GET", "key")).isEqualTo("value");
+
+            assertThat(Run.of("backup", "--dir", folder, "--release", before).code())
+                    .isZero();
+            assertThat(Run.of("restore", folder, "--list").out()).doesNotContain("pinned");
+
+            String inGap = Instant.parse(list.at("/gaps/0/from").asString())
+                    .plusMillis(1)
+                    .toString();
+            Run salvaged = Run.of(
+                    "restore", folder, "--until", inGap, "--salvage", "--existing=wipe", "--to", target.uri() + SLOW);
+            assertThat(salvaged.code()).as(salvaged.err()).isEqualTo(3);
+            assertThat(salvaged.out()).contains("Left out: What was written to shard-0 after", "This is no moment");
+            assertThat(target.primary().command("GET", "key")).isEqualTo("value");
         }
     }
 

@@ -126,12 +126,12 @@ class UntilTest {
                 Files.copy(file, folder.resolve(stored.relativize(file)));
             }
         }
-        assertThat(until(word).in(folder).time())
+        assertThat(until(word).in(folder, false).time())
                 .isEqualTo(Restore.latest(folder).time());
 
         Files.move(folder.resolve("exact/marked"), folder.resolve("exact").resolve(word));
 
-        assertThat(until(word).in(folder).time())
+        assertThat(until(word).in(folder, false).time())
                 .isEqualTo(Restore.named(folder, word).time())
                 .isNotEqualTo(Restore.latest(folder).time());
     }

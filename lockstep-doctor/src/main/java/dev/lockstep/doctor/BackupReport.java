@@ -4,7 +4,9 @@ import dev.lockstep.topology.RedisCli;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.List;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -14,6 +16,7 @@ import org.jspecify.annotations.Nullable;
  * @param latest its last sound moment; null if it has none
  * @param ageSeconds of that moment
  * @param gaps how many times since the oldest moment cannot be restored
+ * @param upload null unless the backup hands its files on
  */
 public record BackupReport(
         String folder,
@@ -23,7 +26,40 @@ public record BackupReport(
         @Nullable Long ageSeconds,
         @Nullable Long bytes,
         @Nullable Integer gaps,
-        List<Finding> findings) {
+        List<Finding> findings,
+        @Nullable Upload upload) {
+
+    /** A clock that is less ahead does no harm. */
+    private static final Duration CLOCKS_APART = Duration.ofMinutes(5);
+
+    /** Of a backup that hands no files on. */
+    public BackupReport(
+            String folder,
+            @Nullable String deployment,
+            @Nullable Instant oldest,
+            @Nullable Instant latest,
+            @Nullable Long ageSeconds,
+            @Nullable Long bytes,
+            @Nullable Integer gaps,
+            List<Finding> findings) {
+        this(folder, deployment, oldest, latest, ageSeconds, bytes, gaps, findings, null);
+    }
+
+    /**
+     * How far the program that uploads a backup has got.
+     *
+     * @param since when that program was first given
+     * @param lagSeconds by how much the copy is meant to be behind at most
+     * @param reaches the latest moment that the copy can restore; null if there is none
+     * @param failingSince null unless its last call failed
+     * @param failure what was seen then
+     */
+    public record Upload(
+            Instant since,
+            long lagSeconds,
+            @Nullable Instant reaches,
+            @Nullable Instant failingSince,
+            @Nullable String failure) {}
 
     /**
      * The facts of a folder that is a backup.
@@ -40,6 +76,12 @@ public record BackupReport(
 
     /** @param mostAge how old the last sound moment may be */
     public static BackupReport of(String folder, Content content, Duration mostAge, Instant now) {
+        return of(folder, content, null, mostAge, now);
+    }
+
+    /** @param mostAge also how long an upload may fail, or be later than its lag allows */
+    public static BackupReport of(
+            String folder, Content content, @Nullable Upload upload, Duration mostAge, Instant now) {
         List<Finding> findings = new ArrayList<>();
         Instant latest = content.latest;
         Long age = null;
@@ -53,7 +95,24 @@ public record BackupReport(
             age = Math.max(0, Duration.between(latest, now).toSeconds());
             if (latest.plus(mostAge).isBefore(now)) {
                 findings.add(old(folder, latest, age));
+            } else if (latest.isAfter(now.plus(CLOCKS_APART))) {
+                findings.add(finding(
+                        "backup-in-future",
+                        folder,
+                        "the last sound moment in " + folder + " is " + latest + ", which is in the future",
+                        "Nobody would notice if the backup stopped",
+                        "Correct the clock of the machine that runs lockstep backup, and let it take a new moment."));
             }
+        }
+        if (upload != null && isBehind(upload, latest, mostAge, now)) {
+            findings.add(
+                    finding(
+                            "backup-upload-behind",
+                            folder,
+                            "the uploaded copy of " + folder + " " + reach(upload)
+                                    + (upload.failure == null ? "" : ", and " + upload.failure),
+                            "The loss of this machine would cost all that the copy lacks",
+                            "Mend the program of --after; the log of lockstep backup has its output. If you upload no more, delete the file .uploaded in the folder."));
         }
         if (!content.damage.isEmpty()) {
             int others = content.damage.size() - 1;
@@ -73,7 +132,21 @@ public record BackupReport(
                 age,
                 content.bytes,
                 content.gaps,
-                List.copyOf(findings));
+                List.copyOf(findings),
+                upload);
+    }
+
+    private static boolean isBehind(Upload upload, @Nullable Instant latest, Duration mostAge, Instant now) {
+        Duration lag = Duration.ofSeconds(upload.lagSeconds);
+        Duration patience = Collections.min(List.of(lag, mostAge));
+        Instant reaches = Objects.requireNonNullElse(upload.reaches, upload.since);
+        return (upload.failingSince != null
+                        && upload.failingSince.plus(patience).isBefore(now))
+                || (latest != null && reaches.plus(lag).plus(patience).isBefore(latest));
+    }
+
+    private static String reach(Upload upload) {
+        return upload.reaches == null ? "has no moment" : "reaches up to " + upload.reaches;
     }
 
     /** The folder is missing, or no backup has been started in it. */
@@ -129,7 +202,8 @@ public record BackupReport(
         return "Backup in " + folder + ": "
                 + (ageSeconds == null
                         ? "no sound moment is known"
-                        : "sound up to " + latest + ", " + text(ageSeconds) + " ago, of " + deployment);
+                        : "sound up to " + latest + ", " + text(ageSeconds) + " ago, of " + deployment)
+                + (upload == null ? "" : ". The uploaded copy " + reach(upload));
     }
 
     private static String text(long seconds) {

@@ -1,6 +1,9 @@
 package dev.lockstep.sync;
 
+import dev.lockstep.sync.internal.archive.Archive;
+import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.archive.MomentLog;
+import dev.lockstep.sync.internal.archive.Retention;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Deployment;
@@ -15,7 +18,7 @@ import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
- * Keeps a snapshot of each shard of a deployment and every later write in a folder, from which {@link Restore} brings back any second.
+ * Keeps a snapshot of each shard of a deployment and every later write in a folder, from which {@link Restore} brings back a moment.
  * Immutable; every setter returns a new object.
  *
  * <pre>{@code
@@ -29,7 +32,12 @@ public final class Backup {
     /** What the user may set. Only {@link #with} changes one, before it is shared. */
     static final class Choices implements Cloneable {
         Duration every = Duration.ofHours(24);
-        Duration keep = Duration.ofDays(7);
+        Duration uploadLag = Duration.ofHours(1);
+
+        @Nullable
+        Duration keep;
+
+        boolean deletes = true;
 
         @Nullable
         Duration momentEvery;
@@ -76,9 +84,22 @@ public final class Backup {
         return with(next -> next.every = checked(time));
     }
 
-    /** How long moments are kept; 7 days if not set. The latest sound one always stays. */
+    /**
+     * How long moments are kept. The folder remembers it, and a new one keeps 7 days. The two latest runs always stay, and so does
+     * the moment before the source's largest loss of keys, until {@link #release}.
+     */
     public Backup keep(Duration time) {
         return with(next -> next.keep = checked(time));
+    }
+
+    /** Whether it deletes what is older than {@link #keep}; on if not set. The folder does not remember this. */
+    public Backup delete(boolean delete) {
+        return with(next -> next.deletes = delete);
+    }
+
+    /** By how much the copy of {@link #after} may be behind; an hour if not set. It closes its files after two thirds of that time. */
+    public Backup uploadLag(Duration time) {
+        return with(next -> next.uploadLag = checked(time));
     }
 
     /** How often it makes an exact moment, as {@link #moment} does; never if not set. */
@@ -134,16 +155,16 @@ public final class Backup {
      * @throws SyncException if the source refuses PSYNC, or the folder is in use or has something else
      */
     public void run() throws InterruptedException {
-        connected(run -> run.backUp(false));
+        backUp(false);
     }
 
     /**
-     * As {@link #run}, but returns as soon as the folder has a sound moment that is later than this call.
+     * As {@link #run}, but returns as soon as the disk has a sound moment of this call.
      *
      * @throws SyncException also if it is held up for five minutes, or a file could not be handed on
      */
     public BackupState once() throws InterruptedException {
-        connected(run -> run.backUp(true));
+        backUp(true);
         return BackupState.of(folder);
     }
 
@@ -152,23 +173,47 @@ public final class Backup {
      * of the server's timer, and waits until the folder has all earlier writes.
      *
      * @throws IllegalArgumentException unless the name has 1 to 64 of ASCII's letters and digits, '_', '.' and '-', the first a letter
-     * @throws SyncException if the name is taken, slots are moving, or no backup of this source is running
+     * @throws SyncException if the name is taken, or no backup of this source is running
      */
     public BackupState moment(String name) throws InterruptedException {
         MomentLog.checkName(name);
-        connected(run -> run.addMoment(name));
+        connected(servers -> ExactMoment.add(servers, folder, name, Clock.systemUTC()));
         return BackupState.of(folder);
     }
 
+    /**
+     * Lets a {@linkplain BackupListing.Incident#pinned pinned} moment expire as any other. It asks no server, and a backup may be running.
+     *
+     * @throws SyncException if no incident has a moment of this name
+     */
+    public static void release(Path folder, String name) {
+        try {
+            Retention.release(BackupFolder.open(folder), name);
+        } catch (OperatorNeededException e) {
+            throw SyncException.of(e);
+        } catch (IOException e) {
+            throw new SyncException("The backup in " + folder + " cannot be written: " + e, e);
+        }
+    }
+
+    private void backUp(boolean once) throws InterruptedException {
+        Clock clock = Clock.systemUTC();
+        connected(servers -> {
+            try (Archive archive = servers.open(folder, clock.instant())) {
+                new BackupRun(servers, archive, choices, clock).backUp(once);
+            }
+        });
+    }
+
     private interface Task {
-        void run(BackupRun run) throws IOException, RetryLaterException, InterruptedException;
+        void run(BackupSource servers) throws IOException, RetryLaterException, InterruptedException;
     }
 
     private void connected(Task task) throws InterruptedException {
         try (NetworkThreads threads = NetworkThreads.start();
                 TopologyWatcher watcher = TopologyWatcher.open(source, threads.resources());
                 BackupSource servers = new BackupSource(source, watcher, choices)) {
-            task.run(new BackupRun(servers, folder, choices, Clock.systemUTC()));
+            task.run(servers);
         } catch (OperatorNeededException e) {
             throw SyncException.atStart(e);
         } catch (RetryLaterException e) {

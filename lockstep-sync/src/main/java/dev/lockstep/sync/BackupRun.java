@@ -1,100 +1,121 @@
 package dev.lockstep.sync;
 
-import static dev.lockstep.sync.internal.archive.BackupFolder.LONGEST_DELAY;
-
 import dev.lockstep.sync.internal.archive.Archive;
 import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.archive.ClosedFiles;
 import dev.lockstep.sync.internal.archive.Moment;
 import dev.lockstep.sync.internal.archive.MomentLog;
-import dev.lockstep.sync.internal.archive.Retention;
+import dev.lockstep.sync.internal.backup.Closing;
+import dev.lockstep.sync.internal.backup.Incidents;
 import dev.lockstep.sync.internal.backup.MomentSource;
 import dev.lockstep.sync.internal.backup.Recorder;
 import dev.lockstep.sync.internal.backup.Recorders;
+import dev.lockstep.sync.internal.backup.Tidying;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.io.IOException;
-import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.ZoneOffset;
-import java.time.format.DateTimeFormatter;
 import java.util.HashSet;
 import java.util.List;
-import java.util.Locale;
 import java.util.Set;
+import org.jspecify.annotations.Nullable;
 
 /** One run of a {@link Backup}: it takes the moments, looks after the recorders, and tidies the folder, each on its own thread. */
 final class BackupRun {
-
     private static final long SECOND = 1_000;
     private static final Duration PATIENCE = Duration.ofMinutes(5);
-    private static final DateTimeFormatter AUTO = DateTimeFormatter.ofPattern(
-                    "'auto-'uuuuMMdd'T'HHmmss'Z'", Locale.ROOT)
-            .withZone(ZoneOffset.UTC);
 
     private final BackupSource source;
-    private final Path folder;
+    private final Archive archive;
     private final Backup.Choices choices;
     private final Clock clock;
     private final Instant began;
     private final BackupWarnings warnings;
+    private final MomentLog log;
+    private final Incidents incidents;
+    private final Recorders recorders;
+    private final Closing closing;
+    private final Tidying tidying;
     private final Set<String> reportedDamage = new HashSet<>();
     private volatile Set<Path> written = Set.of();
+    private volatile boolean mayDelete;
+    private BackupFolder backup;
     private Instant reportedGap;
     private Instant unsettledAt;
     private boolean sound;
 
-    BackupRun(BackupSource source, Path folder, Backup.Choices choices, Clock clock) {
+    BackupRun(BackupSource source, Archive archive, Backup.Choices choices, Clock clock) throws IOException {
         this.source = source;
-        this.folder = folder;
+        this.archive = archive;
         this.choices = choices;
         this.clock = clock;
         this.warnings = new BackupWarnings(choices.listener::warning);
         this.began = clock.instant();
         this.reportedGap = began;
         this.unsettledAt = began;
+        this.backup = BackupFolder.open(archive.folder());
+        this.log = new MomentLog(archive);
+        this.incidents = new Incidents(backup);
+        Recorder.Context context = new Recorder.Context(
+                archive, choices.every, clock, incidents, source.names(), choices.listener::event, this::warn);
+        this.recorders = new Recorders(context, source.streams(clock));
+        this.closing = new Closing(log, recorders, choices.uploadLag, began);
+        this.tidying = new Tidying(
+                context,
+                log,
+                new ClosedFiles(archive.folder(), choices.packs, choices.after, choices.uploadLag, clock),
+                choices.deletes);
     }
 
-    void backUp(boolean once) throws IOException, RetryLaterException, InterruptedException {
-        try (Archive archive = source.open(folder)) {
-            Recorders recorders = new Recorders(
-                    new Recorder.Context(archive, choices.every, clock, choices.listener::event, this::warn),
-                    source.streams(clock));
-            ClosedFiles closed = new ClosedFiles(archive.folder(), choices.packs, choices.after);
-            Thread moments = new Thread(this::takeMoments, "lockstep-moments");
-            Thread tidying = new Thread(() -> keepTidying(archive, closed), "lockstep-tidy");
-            try {
-                moments.start();
-                for (long since = clock.millis(); !(turn(archive, recorders) && once); since = clock.millis()) {
-                    if (tidying.getState() == Thread.State.NEW) { // only now are the runs known that it must spare
-                        tidying.start();
-                    }
-                    if (!moments.isAlive() || tidying.getState() == Thread.State.TERMINATED || recorders.hasOneDied()) {
-                        throw new SyncException(
-                                "A thread of the backup has failed with the error that is printed above. Start the backup again: it continues");
-                    }
-                    if (once && warnings.haveLasted(PATIENCE, clock.instant())) {
-                        throw new SyncException(
-                                "The backup was held up for five minutes, and has no new moment. Its warnings say why");
-                    }
-                    rest(once ? SECOND / 4 : SECOND, since);
+    void backUp(boolean once) throws IOException, InterruptedException {
+        backup.latestTime()
+                .filter(time -> time.isAfter(began.plusSeconds(1)))
+                .ifPresent(
+                        time -> choices.listener.warning(
+                                "The backup has moments up to " + time
+                                        + ", which is in the future. Check the clock. The latest moment is the one that was taken last"));
+        Thread moments = new Thread(this::takeMoments, "lockstep-moments");
+        Thread tidy = new Thread(this::keepTidying, "lockstep-tidy");
+        try {
+            moments.start();
+            for (long since = clock.millis(); !(turn() && once); since = clock.millis()) {
+                if (tidy.getState() == Thread.State.NEW) { // only now are the runs known that it must spare
+                    tidy.start();
                 }
-            } finally {
-                Thread.interrupted(); // each step below must be waited for
-                for (Thread thread : List.of(moments, tidying)) {
-                    thread.interrupt();
-                    thread.join();
+                if (!moments.isAlive() || tidy.getState() == Thread.State.TERMINATED || recorders.hasOneDied()) {
+                    throw new SyncException(
+                            "A thread of the backup has failed with the error that is printed above. Start the backup again: it continues");
                 }
-                recorders.endAll();
-                if (!once) {
-                    tryToTidy(archive, closed);
+                if (once && warnings.haveLasted(PATIENCE, clock.instant())) {
+                    throw new SyncException(
+                            "The backup was held up for five minutes, and has no new moment. Its warnings say why");
                 }
+                rest(once ? SECOND / 4 : SECOND, since);
             }
-            tidy(archive, closed);
+        } finally {
+            Thread.interrupted(); // each step below must be waited for
+            for (Thread thread : List.of(moments, tidy)) {
+                thread.interrupt();
+                thread.join();
+            }
+            recorders.endAll();
+            if (!once) {
+                tryTo(this::end);
+            }
         }
+        end();
+    }
+
+    /** Puts the last moments on the disk, and hands the last files on. */
+    private void end() throws IOException, InterruptedException {
+        log.close();
+        backup = backup.reopen();
+        backup.force(); // a recorder that has failed has not closed its increment
+        incidents.name(backup, archive.folder(), Instant.MAX, choices.listener::warning);
+        tidying.turn(written, backup.latestOf(archive.session()).isPresent());
     }
 
     /** Each turn reads what describes the whole folder, so a large one gets fewer turns. */
@@ -102,25 +123,43 @@ final class BackupRun {
         Thread.sleep(Math.max(leastMillis, Math.min(10 * SECOND, 10 * (clock.millis() - turnBegan))));
     }
 
-    /** Returns whether the folder has a sound moment that is later than the start, and than the snapshots that were due then. */
-    private boolean turn(Archive archive, Recorders recorders) throws InterruptedException {
-        BackupFolder backup;
+    /** Returns whether the folder has a sound moment of this process, later than the snapshots that were due at its start. */
+    private boolean turn() throws InterruptedException {
         try {
-            backup = BackupFolder.open(archive.folder());
+            backup = backup.reopen();
         } catch (OperatorNeededException e) {
             warn(String.valueOf(e.getMessage()));
             return false;
         }
         recorders.turn(source.shards(), backup);
         written = recorders.runs();
-        Instant latest = backup.latestTime().orElse(Instant.EPOCH);
+        Instant now = clock.instant();
+        Instant latest = backup.latestOf(archive.session()).orElse(null);
+        report(latest, now);
+        try {
+            closing.turn(backup, now);
+            incidents.name(backup, archive.folder(), now, choices.listener::warning);
+        } catch (IOException e) {
+            if (Thread.interrupted()) {
+                throw new InterruptedException();
+            }
+            warn("The moments of the backup cannot be written: " + e.getMessage());
+        }
+        mayDelete = !incidents.hasUnnamed()
+                && (latest != null || began.plus(BackupFolder.LONGEST_DELAY).isBefore(now));
+        unsettledAt = recorders.areSettled() && !unsettledAt.isAfter(now) ? unsettledAt : now;
+        return latest != null && latest.isAfter(unsettledAt);
+    }
+
+    private void report(@Nullable Instant latest, Instant now) {
         boolean isSound =
-                (sound || latest.isAfter(began)) && latest.plus(LONGEST_DELAY).isAfter(clock.instant());
+                latest != null && latest.plus(BackupFolder.LONGEST_DELAY).isAfter(now);
         if (isSound && !sound) {
             choices.listener.event("The backup is sound up to " + latest + ", and follows the source");
         } else if (!isSound
-                && (latest.isAfter(began) || unsettledAt.plus(LONGEST_DELAY).isBefore(clock.instant()))) {
-            warn("The backup has had no sound moment since " + (latest.isAfter(began) ? latest : "its start"));
+                && (latest != null
+                        || unsettledAt.plus(BackupFolder.LONGEST_DELAY).isBefore(now))) {
+            warn("The backup has had no sound moment since " + (latest != null ? latest : "its start"));
         }
         sound = isSound;
         for (String damage : backup.damage()) {
@@ -129,13 +168,11 @@ final class BackupRun {
             }
         }
         for (BackupFolder.Gap gap : backup.gaps()) {
-            if (gap.to().isAfter(reportedGap) && !gap.to().isAfter(latest)) {
+            if (latest != null && gap.to().isAfter(reportedGap) && !gap.to().isAfter(latest)) {
                 reportedGap = gap.to();
                 warn("The backup has a gap from " + gap.from() + " to " + gap.to() + ", because " + gap.why());
             }
         }
-        unsettledAt = recorders.areSettled() ? unsettledAt : clock.instant();
-        return latest.isAfter(unsettledAt);
     }
 
     private void warn(String text) {
@@ -143,18 +180,22 @@ final class BackupRun {
     }
 
     private void takeMoments() {
-        MomentLog log = new MomentLog(folder);
         Instant lastExact = began;
         try (MomentSource moments = source.moments(clock)) {
             while (true) {
                 try {
                     Moment moment = moments.nextByClock();
+                    incidents.see(moment);
                     log.add(moment);
-                    if (choices.momentEvery != null && !moment.time().isBefore(lastExact.plus(choices.momentEvery))) {
+                    if (choices.momentEvery != null
+                            && Duration.between(lastExact, moment.time()).abs().compareTo(choices.momentEvery) >= 0) {
                         lastExact = moment.time();
                         addExact(moments);
                     }
                 } catch (RetryLaterException | IOException | RuntimeException e) {
+                    if (Thread.interrupted()) {
+                        return;
+                    }
                     log.miss(String.valueOf(e.getMessage()));
                     warn("The backup has no moment for now, because " + e.getMessage());
                 }
@@ -167,26 +208,30 @@ final class BackupRun {
     private void addExact(MomentSource moments) throws InterruptedException {
         try {
             Moment moment = moments.exact();
-            MomentLog.addExact(folder, AUTO.format(moment.time()), moment);
+            MomentLog.addNamed(archive.folder(), MomentLog.nameOf(MomentLog.AUTO, moment.time()), moment, null);
         } catch (RetryLaterException | IOException | OperatorNeededException e) {
             warn("An exact moment is left out, because " + e.getMessage());
         }
     }
 
-    private void keepTidying(Archive archive, ClosedFiles closed) {
+    private void keepTidying() {
         try {
             while (true) {
                 long since = clock.millis();
-                rest(tryToTidy(archive, closed) ? 2 * SECOND : 15 * SECOND, since);
+                rest(tryTo(() -> tidying.turn(written, mayDelete)) ? 2 * SECOND : 15 * SECOND, since);
             }
         } catch (InterruptedException e) {
             // the backup ends
         }
     }
 
-    private boolean tryToTidy(Archive archive, ClosedFiles closed) throws InterruptedException {
+    private interface Step {
+        void run() throws IOException, InterruptedException;
+    }
+
+    private boolean tryTo(Step tidy) throws InterruptedException {
         try {
-            tidy(archive, closed);
+            tidy.run();
             return true;
         } catch (IOException | OperatorNeededException e) {
             if (Thread.interrupted()) {
@@ -194,51 +239,6 @@ final class BackupRun {
             }
             warn("A file of the backup could not be deleted, packed or handed on: " + e.getMessage());
             return false;
-        }
-    }
-
-    /** Hands files on before it deletes any. If that fails, it still deletes, or the disk would fill up. */
-    private void tidy(Archive archive, ClosedFiles closed) throws IOException, InterruptedException {
-        Instant horizon = clock.instant().minus(choices.keep);
-        Set<Path> spared = written;
-        BackupFolder backup = BackupFolder.open(archive.folder());
-        try {
-            closed.turn(backup);
-        } catch (IOException e) {
-            Retention.apply(backup, horizon, spared)
-                    .forEach(run -> warn("No kept moment needs " + run
-                            + ", so it was deleted, perhaps before all its files were handed on"));
-            throw e;
-        }
-        Retention.apply(backup, horizon, spared)
-                .forEach(run -> choices.listener.event("No kept moment needs " + run + ", so it was deleted"));
-    }
-
-    void addMoment(String name) throws IOException, RetryLaterException, InterruptedException {
-        if (BackupFolder.open(folder)
-                .latestTime()
-                .filter(time -> time.plus(LONGEST_DELAY).isAfter(began))
-                .isEmpty()) {
-            throw new SyncException(
-                    "The backup in " + folder + " has no moment of the last " + LONGEST_DELAY.toSeconds()
-                            + " s; expected a running one. Start lockstep backup, and wait until it is sound");
-        }
-        Path file = MomentLog.exact(folder, name);
-        if (Files.exists(file)) {
-            throw new SyncException("The backup has a moment '" + name + "' already. Choose another name");
-        }
-        try (MomentSource moments = source.moments(clock)) {
-            MomentLog.addExact(folder, name, moments.exact());
-        }
-        Instant until = clock.instant().plus(LONGEST_DELAY);
-        while (!BackupFolder.open(folder).exactMoments().containsKey(name)) {
-            if (clock.instant().isAfter(until)) {
-                Files.delete(file);
-                throw new SyncException("The writes up to the moment '" + name + "' have not reached " + folder
-                        + " within " + LONGEST_DELAY.toSeconds()
-                        + " s, so the moment is dropped. Check that the backup runs, with this source");
-            }
-            Thread.sleep(SECOND / 10);
         }
     }
 }

@@ -3,6 +3,8 @@ package dev.lockstep.sync;
 import dev.lockstep.sync.internal.archive.Archive;
 import dev.lockstep.sync.internal.backup.MomentSource;
 import dev.lockstep.sync.internal.backup.Recorders;
+import dev.lockstep.sync.internal.backup.TrueNames;
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.custody.ShardNumbers;
 import dev.lockstep.sync.internal.outlet.DeploymentIdentity;
 import dev.lockstep.sync.internal.server.ServerFacts;
@@ -19,6 +21,7 @@ import io.netty.channel.EventLoopGroup;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Clock;
+import java.time.Instant;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
@@ -55,8 +58,20 @@ final class BackupSource implements AutoCloseable {
         return new Arrivals(source, watcher, streamLoops, choices.psyncCommand, clock::millis)::source;
     }
 
+    TrueNames names() {
+        return new TrueNames(name -> {
+            NodeAddress node = shards().stream()
+                    .flatMap(shard -> ReplicaLane.nodeOf(shard).stream())
+                    .findFirst()
+                    .orElseThrow(() -> new RetryLaterException("no node answers"));
+            try (ServerProbe probe = ServerProbe.open(source, loops, node)) {
+                return probe.replies().askOrError(CommandWords.of("COMMAND", "INFO", name));
+            }
+        });
+    }
+
     /** Checks that a backup can read the source without harming it, and takes the folder. */
-    Archive open(Path folder) throws IOException, RetryLaterException, InterruptedException {
+    Archive open(Path folder, Instant now) throws IOException, RetryLaterException, InterruptedException {
         List<NodeAddress> nodes = shards().stream()
                 .flatMap(shard -> ReplicaLane.nodeOf(shard).stream())
                 .toList();
@@ -78,13 +93,15 @@ final class BackupSource implements AutoCloseable {
                 }
             }
         }
-        return Archive.open(
-                folder,
+        DeploymentIdentity identity = DeploymentIdentity.of(source, watcher.current(), clusterNodes);
+        Archive.Source facts = new Archive.Source(
                 source.toString().replaceFirst("://[^/]*@", "://").replaceFirst("\\?[^#]*", ""),
-                DeploymentIdentity.of(source, watcher.current(), clusterNodes),
+                identity.toString(),
+                identity::isSameAs,
                 shards().stream()
                         .flatMap(shard -> ShardNumbers.histories(shard).stream())
                         .collect(Collectors.toSet()));
+        return Archive.open(folder, facts, choices.keep, now, choices.listener::warning);
     }
 
     private void report(Preflight.Finding finding) {

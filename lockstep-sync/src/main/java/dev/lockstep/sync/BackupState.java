@@ -46,27 +46,31 @@ public record BackupState(
     }
 
     /**
-     * Looks at a folder. It reads no file of data and writes nothing, and a backup may be running.
+     * Looks at a folder. It compares no checksum of data and writes nothing, and a backup may be running.
      *
      * @throws SyncException if the folder is no backup, has a newer format, or cannot be read
      */
     public static BackupState of(Path folder) {
         try {
-            BackupFolder backup = BackupFolder.open(folder);
-            return new BackupState(
-                    backup.deployment(),
-                    backup.oldestTime(),
-                    backup.latestTime(),
-                    backup.exactMoments().entrySet().stream()
-                            .map(one -> new Moment(one.getKey(), one.getValue()))
-                            .toList(),
-                    backup.gaps().stream()
-                            .map(gap -> new Gap(gap.from(), gap.to(), gap.why()))
-                            .toList(),
-                    backup.bytes(),
-                    backup.damage());
+            return of(BackupFolder.open(folder));
         } catch (OperatorNeededException e) {
             throw SyncException.of(e);
         }
+    }
+
+    static BackupState of(BackupFolder backup) {
+        return new BackupState(
+                backup.deployment(),
+                backup.oldestTime(),
+                backup.latestTime(),
+                backup.named().stream()
+                        .filter(one -> one.incident() == null)
+                        .map(one -> new Moment(one.name(), one.moment().time()))
+                        .toList(),
+                backup.gaps().stream()
+                        .map(gap -> new Gap(gap.from(), gap.to(), gap.why()))
+                        .toList(),
+                backup.bytes(),
+                backup.damage());
     }
 }

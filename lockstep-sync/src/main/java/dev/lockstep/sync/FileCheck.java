@@ -1,15 +1,8 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.archive.BackupFolder;
-import dev.lockstep.sync.internal.file.ServerFiles;
-import dev.lockstep.sync.internal.file.SoundData;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
-import java.nio.file.Files;
 import java.nio.file.Path;
-import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
-import java.util.Set;
 
 /**
  * What a walk over every value and command of a backup, or of the files of servers, has found. It needs no server.
@@ -48,34 +41,7 @@ public record FileCheck(
      * @throws SyncException if the path has no files of a server, or they may not be read
      */
     public static FileCheck of(Path path, LoadListener listener) throws InterruptedException {
-        LoadReport report = new LoadReport(listener, System::nanoTime);
-        try {
-            boolean isBackup = BackupFolder.isOne(path);
-            Set<String> damage = new LinkedHashSet<>();
-            long bytes = 0;
-            long keys = 0;
-            long commands = 0;
-            report.begin(LoadListener.Phase.READ, 0);
-            for (ServerFiles server :
-                    isBackup ? BackupFolder.open(path).intactFiles() : LoadFiles.at(List.of(path), report::warn)) {
-                try (SoundData data = new SoundData(server)) {
-                    data.read(report::advance);
-                    data.warnings().forEach(report::warn);
-                    // A running backup may have deleted an old run meanwhile.
-                    if (data.damage() != null && Files.exists(server.name())) {
-                        damage.add(String.valueOf(data.damage()));
-                    }
-                    bytes += data.bytes();
-                    keys += data.keys();
-                    commands += data.commands();
-                }
-            }
-            Optional<BackupState> backup = isBackup ? Optional.of(BackupState.of(path)) : Optional.empty();
-            backup.ifPresent(state -> damage.addAll(state.damage()));
-            return new FileCheck(backup, bytes, keys, commands, List.copyOf(damage), report.warnings());
-        } catch (OperatorNeededException e) {
-            throw SyncException.of(e);
-        }
+        return FolderCheck.of(path, listener).files();
     }
 
     public Verdict verdict() {

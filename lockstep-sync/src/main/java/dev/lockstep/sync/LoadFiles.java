@@ -1,7 +1,6 @@
 package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.archive.BackupFolder;
-import dev.lockstep.sync.internal.archive.Cut;
 import dev.lockstep.sync.internal.file.FileSearch;
 import dev.lockstep.sync.internal.file.ServerFiles;
 import dev.lockstep.sync.internal.file.SoundData;
@@ -26,7 +25,7 @@ final class LoadFiles implements AutoCloseable {
     static List<ServerFiles> at(List<Path> paths, Consumer<String> warnings) {
         return paths.stream()
                 .flatMap(path -> BackupFolder.isOne(path)
-                        ? BackupFolder.open(path).latest().shards().stream().map(Cut.Shard::files)
+                        ? BackupFolder.open(path).latest().files(warnings).stream()
                         : new FileSearch(warnings).at(path).stream())
                 .toList();
     }

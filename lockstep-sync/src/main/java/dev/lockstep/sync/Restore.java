@@ -2,8 +2,8 @@ package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.archive.Cut;
+import dev.lockstep.sync.internal.archive.MomentChoice;
 import dev.lockstep.sync.internal.archive.PlainFolder;
-import dev.lockstep.sync.internal.file.ServerFiles;
 import dev.lockstep.sync.internal.file.SoundData;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.Deployment;
@@ -35,26 +35,82 @@ public final class Restore {
         this.cut = cut;
     }
 
+    /** The latest moment. It is refused if damage may hide a later one. */
     public static Restore latest(Path folder) {
-        return of(folder, BackupFolder::latest);
+        return from(folder).latest();
     }
 
-    /** The latest moment that is not after a time. It is refused if the backup has a gap there, or missed that second. */
+    /** The latest moment that is not after a time. It is refused if the backup has a gap there, missed that second, or has it twice. */
     public static Restore at(Path folder, Instant time) {
-        return of(folder, backup -> backup.at(time));
+        return from(folder).at(time);
     }
 
-    /** The exact moment that has this name. */
+    /** The exact moment that has this name, or the moment before an {@linkplain BackupListing.Incident incident}. */
     public static Restore named(Path folder, String name) {
-        return of(folder, backup -> backup.named(name));
+        return from(folder).named(name);
     }
 
-    private static Restore of(Path folder, Function<BackupFolder, Cut> choice) {
-        try {
-            return new Restore(choice.apply(BackupFolder.open(folder)));
-        } catch (OperatorNeededException e) {
-            throw SyncException.of(e);
+    /** For the rarer ways to choose a moment. */
+    public static Choice from(Path folder) {
+        return new Choice(folder, 0, false);
+    }
+
+    /** A backup whose moment is still to be named. Immutable. */
+    public static final class Choice {
+        private final Path folder;
+        private final int occurrence;
+        private final boolean salvages;
+
+        private Choice(Path folder, int occurrence, boolean salvages) {
+            this.folder = folder;
+            this.occurrence = occurrence;
+            this.salvages = salvages;
         }
+
+        /**
+         * Which one is meant if the backup has a time or a name several times, as after its clock was set back.
+         *
+         * @throws IllegalArgumentException unless it counts from 1
+         */
+        public Choice occurrence(int number) {
+            if (number < 1) {
+                throw new IllegalArgumentException("The occurrence " + number + "; expected 1 or more");
+            }
+            return new Choice(folder, number, salvages);
+        }
+
+        /** If the backup lacks the moment, takes each shard as far as it goes up to that time. {@link Restore#leftOut} then says how far. */
+        public Choice salvage(boolean salvage) {
+            return new Choice(folder, occurrence, salvage);
+        }
+
+        /** As {@link Restore#latest}. */
+        public Restore latest() {
+            return choose(MomentChoice::latest);
+        }
+
+        /** As {@link Restore#at}. */
+        public Restore at(Instant time) {
+            return choose(moments -> moments.at(time, occurrence));
+        }
+
+        /** As {@link Restore#named}. */
+        public Restore named(String name) {
+            return choose(moments -> moments.named(name, occurrence));
+        }
+
+        private Restore choose(Function<MomentChoice, Cut> choice) {
+            try {
+                return new Restore(choice.apply(new MomentChoice(BackupFolder.open(folder), salvages)));
+            } catch (OperatorNeededException e) {
+                throw SyncException.of(e);
+            }
+        }
+    }
+
+    /** Empty for a moment. After a {@link Choice#salvage} without one, a sentence for each part that is missing: the shards are of different times. */
+    public List<String> leftOut() {
+        return cut.salvaged();
     }
 
     /** By the clock of the machine that made the backup. */
@@ -78,16 +134,16 @@ public final class Restore {
      * @throws IllegalArgumentException if the target's URI names a database
      */
     public Load to(Deployment target) {
-        return Load.of(warnings -> files(), target, OptionalLong.empty());
+        return load(target, OptionalLong.empty());
     }
 
     /** As {@link #to}, but each key and hash field has as long to live as it had at the moment. */
     public Load asThenTo(Deployment target) {
-        return Load.of(warnings -> files(), target, OptionalLong.of(cut.time().toEpochMilli()));
+        return load(target, OptionalLong.of(cut.time().toEpochMilli()));
     }
 
-    private List<ServerFiles> files() {
-        return cut.shards().stream().map(Cut.Shard::files).toList();
+    private Load load(Deployment target, OptionalLong then) {
+        return Load.of(cut::files, target, then).salvage(!cut.salvaged().isEmpty());
     }
 
     /**
@@ -105,7 +161,7 @@ public final class Restore {
      */
     public List<ServerFolder> into(Path folder, LoadListener listener) throws InterruptedException {
         LoadReport report = new LoadReport(listener, System::nanoTime);
-        try (LoadFiles files = new LoadFiles(files(), report)) {
+        try (LoadFiles files = new LoadFiles(cut.files(report::warn), report)) {
             files.read(true);
             if (!files.damage().isEmpty()) {
                 throw new SyncException(String.join(".\n", files.damage()) + ".\nChoose an earlier moment");

@@ -12,6 +12,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Instant;
+import java.util.Arrays;
 import java.util.List;
 import java.util.Locale;
 import java.util.stream.Stream;
@@ -141,9 +142,20 @@ class BackupFormatIT {
     }
 
     @Test
-    void aLaterFormatIsRefused() throws IOException {
-        Files.writeString(folder.resolve("lockstep-backup"), "lockstep-backup 2\n");
+    void anOpenIncrementThatIsShorterThanItsRunSaysCountsUpToItsLastCommand() throws Exception {
+        Path manifest = folder.resolve(DATA + "manifest");
+        Files.writeString(manifest, Files.readString(manifest).replaceFirst(" endoffset 258.*", ""));
+        Path increment = folder.resolve(DATA + "1.incr.aof");
+        Files.write(increment, Arrays.copyOf(Files.readAllBytes(increment), 150));
 
-        assertThatThrownBy(this::check).hasMessageContaining("has format 2");
+        assertThat(check().verdict()).isEqualTo(FileCheck.Verdict.SOUND);
+        assertThat(Restore.latest(folder).time()).isEqualTo(Instant.ofEpochMilli(1_798_429_073_944L));
+    }
+
+    @Test
+    void aLaterFormatIsRefused() throws IOException {
+        Files.writeString(folder.resolve("lockstep-backup"), "lockstep-backup 3\n");
+
+        assertThatThrownBy(this::check).hasMessageContaining("has format 3");
     }
 }

@@ -1,11 +1,13 @@
 package dev.lockstep.sync;
 
+
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.spool.Spool;
 import dev.lockstep.topology.Deployment;
 import java.io.IOException;
@@ -53,6 +55,10 @@ class BackupIT {
         }
     }
 
+    private Path firstRun() {
+        return BackupFolder.open(folder()).runs().get(0).folder();
+    }
+
     private static String digest(LocalDeployment deployment) {
         return String.valueOf(deployment.primary().command("DEBUG", "DIGEST"));
     }
@@ -85,7 +91,7 @@ class BackupIT {
                 assertThatThrownBy(backup::once).hasMessageContaining("Another backup writes");
             }
 
-            assertThat(startedFrom(plain, folder().resolve("shard-0/run-1"))).isEqualTo(digest(source));
+            assertThat(startedFrom(plain, firstRun())).isEqualTo(digest(source));
             Path cut = Restore.named(folder(), "marked")
                     .into(temp.resolve("into"), LoadListener.NONE)
                     .get(0)
@@ -222,16 +228,16 @@ class BackupIT {
             backup.once();
             Path first = files(".base.rdb").get(0);
             source.primary().command("SET", "a", "1");
-            Path run = folder().resolve("shard-0/run-1/run");
-            long yesterday = Instant.now().minus(Duration.ofHours(25)).toEpochMilli();
-            Files.writeString(run, Files.readString(run).replaceFirst("begun \\d+", "begun " + yesterday));
-            backup.once();
+            Duration second = Duration.ofSeconds(1);
+            letPass(second);
+            backup.every(second).once();
             assertThat(files(".base.rdb")).hasSize(2);
 
             Path uploads = Files.createDirectory(temp.resolve("uploads"));
-            Duration second = Duration.ofSeconds(1);
+            source.primary().command("SET", "a", "2");
             letPass(second);
             backup.keep(second)
+                    .every(second)
                     .after(List.of("cp", "--parents", "-t", uploads.toString()))
                     .once();
             assertThat(first).doesNotExist();
@@ -280,13 +286,14 @@ class BackupIT {
                     .after(upload);
             try (RunningBackup running = new RunningBackup(backup, folder())) {
                 running.awaitMoment();
+                Path first = firstRun();
                 Awaitility.await()
                         .atMost(RunningBackup.BOUND)
                         .until(() -> running.warnings.toString().contains("exit code 1"));
                 Files.createFile(temp.resolve("up"));
                 Awaitility.await().atMost(RunningBackup.BOUND).until(() -> {
                     source.primary().command("INCR", "count");
-                    return !Files.exists(folder().resolve("shard-0/run-1"));
+                    return !Files.exists(first);
                 });
                 running.awaitMoment();
             }

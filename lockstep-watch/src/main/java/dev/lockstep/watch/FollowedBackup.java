@@ -28,7 +28,7 @@ final class FollowedBackup {
         this.folder = backup.folder().toAbsolutePath().toString();
         this.reader = backup.reader();
         this.view = new BackupView(
-                name, folder, Issue.health(Issue.worst(stored)), false, null, null, null, null, null, stored);
+                name, folder, Issue.health(Issue.worst(stored)), false, null, null, null, null, null, null, stored);
     }
 
     BackupView view() {
@@ -63,6 +63,7 @@ final class FollowedBackup {
                 report.latest(),
                 report.bytes(),
                 report.gaps(),
+                report.upload(),
                 issues);
     }
 }

@@ -2,6 +2,7 @@ package dev.lockstep.watch;
 
 import static java.util.Map.entry;
 
+import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.watch.WatchState.BackupView;
 import dev.lockstep.watch.WatchState.CopyView;
 import dev.lockstep.watch.WatchState.DeploymentState;
@@ -15,6 +16,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
 /** One state as meters. What the client or {@code sync} measures too has their name here. docs/watch.md lists them. */
@@ -37,6 +39,7 @@ final class WatchMeters {
             entry("sync.lag.seconds", "How long the oldest pending write has waited in the copy"),
             entry("verify.different", "Keys that differed in the copy's last comparison"),
             entry("backup.age.seconds", "The age of the backup's last sound moment"),
+            entry("backup.upload.age.seconds", "The age of the last moment that the uploaded copy can restore"),
             entry("backup.size.bytes", "The size of the backup's files"),
             entry("alarms.failed", "Alarms that a receiver did not take"));
 
@@ -100,6 +103,14 @@ final class WatchMeters {
         Tags tags = Tags.of("name", backup.name());
         add(tags, backup.findings());
         gauge("backup.size.bytes", tags, backup.bytes());
+        BackupReport.Upload upload = backup.upload();
+        if (upload != null) {
+            Instant reaches = Objects.requireNonNullElse(upload.reaches(), upload.since());
+            seconds(
+                    "backup.upload.age.seconds",
+                    tags,
+                    Math.max(0, Duration.between(reaches, now).toMillis()));
+        }
         if (backup.latest() != null) {
             seconds(
                     "backup.age.seconds",

@@ -1,5 +1,6 @@
 package dev.lockstep.watch;
 
+import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.doctor.NotChecked;
 import dev.lockstep.topology.Promise;
 import java.time.Instant;
@@ -95,7 +96,7 @@ record WatchState(
             List<Issue> findings,
             @Nullable CopyState state) {}
 
-    /** One backup, with the facts of its last {@link dev.lockstep.doctor.BackupReport}. */
+    /** One backup, with the facts of its last {@link BackupReport}. */
     record BackupView(
             String name,
             String folder,
@@ -106,5 +107,6 @@ record WatchState(
             @Nullable Instant latest,
             @Nullable Long bytes,
             @Nullable Integer gaps,
+            BackupReport.@Nullable Upload upload,
             List<Issue> findings) {}
 }

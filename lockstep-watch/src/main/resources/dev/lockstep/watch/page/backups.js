@@ -21,6 +21,7 @@ function figures(backup, now) {
     const moment = (key, at) => (at ? figure(key, say('backup.ago', { age: duration(now - Date.parse(at)) }), time(at)) : figure(key, say('backup.none')));
     return [
         moment('backup.latest', backup.latest),
+        backup.upload && moment('backup.uploaded', backup.upload.reaches),
         moment('backup.oldest', backup.oldest),
         figure('backup.gaps', number(backup.gaps)),
         figure('backup.size', bytes(backup.bytes)),

@@ -145,6 +145,7 @@ export default {
     'backup.of': 'Of',
     'backup.in': 'In',
     'backup.latest': 'Last sound moment',
+    'backup.uploaded': 'Uploaded up to',
     'backup.oldest': 'Oldest moment',
     'backup.ago': '{age} ago',
     'backup.none': 'none',

@@ -145,6 +145,7 @@ export default {
     'backup.of': '源端',
     'backup.in': '目录',
     'backup.latest': '最近的可恢复时刻',
+    'backup.uploaded': '已上传至',
     'backup.oldest': '最早的时刻',
     'backup.ago': '{age}前',
     'backup.none': '无',

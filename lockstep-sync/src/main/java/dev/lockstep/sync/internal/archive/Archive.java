@@ -1,88 +1,170 @@
 package dev.lockstep.sync.internal.archive;
 
-import dev.lockstep.sync.internal.outlet.DeploymentIdentity;
 import dev.lockstep.sync.internal.spool.FolderLock;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.io.IOException;
+import java.nio.file.AccessDeniedException;
 import java.nio.file.Path;
-import java.util.HashMap;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
 import java.util.Map;
-import java.util.NavigableMap;
+import java.util.Objects;
 import java.util.Set;
-import java.util.concurrent.atomic.AtomicInteger;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
 
 /** The folder of a backup, held by the one process that writes it. Thread-safe. */
 public final class Archive implements AutoCloseable {
-
     private static final String LOCK = ".lock";
     private static final String SPOOL = ".spool";
+    private static final Duration USUAL_KEEP = Duration.ofDays(7);
 
     private final Path folder;
     private final FolderLock lock;
-    private final Map<Integer, Integer> lastRun = new HashMap<>();
-    private final AtomicInteger spools = new AtomicInteger();
+    private final Consumer<String> warnings;
+    private final Serial session;
+    private Serial last;
+    private FolderHead head;
+    private int spools;
 
-    private Archive(Path folder, FolderLock lock) {
+    /**
+     * What a backup is made of.
+     *
+     * @param deployment its URI without secrets and options
+     * @param histories of its primaries
+     */
+    public record Source(String deployment, String identity, Predicate<String> hasIdentity, Set<String> histories) {}
+
+    private Archive(
+            Path folder,
+            FolderLock lock,
+            Source source,
+            @Nullable Duration keep,
+            Instant now,
+            Consumer<String> warnings)
+            throws IOException {
         this.folder = folder;
         this.lock = lock;
+        this.warnings = warnings;
+        BackupFolder before = BackupFolder.isOne(folder) ? BackupFolder.open(folder) : null;
+        this.session = Serial.random(Math.max(
+                now.getEpochSecond(), before == null ? 0 : before.highestNumber() + 2)); // one is for RunIndex.handedAs
+        this.last = session;
+        this.head = new FolderHead(
+                source.deployment,
+                source.identity,
+                keep != null ? keep : before == null ? USUAL_KEEP : keepOf(before),
+                before == null ? Map.of() : before.head().listed(),
+                null);
+        if (before != null && before.head().damage() != null) {
+            warnings.accept(before.head().damage() + ". It is written anew");
+        }
+        if (before == null || !head.equals(before.head())) { // the disk may be full
+            head.write(folder);
+        }
+        removeUnfinished();
+        if (before != null) {
+            renameOpenMoments(before);
+        }
     }
 
     /**
      * Takes a new folder, or one that has a backup of the same deployment.
      *
-     * @param deployment its URI without secrets and options
-     * @param histories of its primaries
+     * @param keep how long moments are kept from now on; null for as long as before
      * @throws OperatorNeededException if the folder has something else, or another process has it
      */
-    public static Archive open(Path path, String deployment, DeploymentIdentity identity, Set<String> histories)
+    public static Archive open(
+            Path path, Source source, @Nullable Duration keep, Instant now, Consumer<String> warnings)
             throws IOException {
         if (BackupFolder.isOne(path)) {
-            requireSame(path, deployment, identity, histories);
+            requireSame(path, source);
         } else if (PrivateFiles.listChosen(path).stream()
                 .anyMatch(
                         file -> !file.getFileName().toString().matches("\\.lock|lost\\+found|lockstep-backup\\.tmp"))) {
             throw new OperatorNeededException(path + " has files, and is no backup; expected a new or an empty folder");
         }
-        Path folder = PrivateFiles.folder(path).toRealPath();
-        Archive archive = new Archive(
-                folder,
-                PrivateFiles.lock(
-                        folder.resolve(LOCK),
-                        pid -> "Another backup writes to " + folder + ", in process " + pid
-                                + ". Stop it, or choose another folder"));
+        Path folder = PrivateFiles.chosen(path).toRealPath();
+        FolderLock lock = PrivateFiles.lock(
+                folder.resolve(LOCK),
+                pid -> "Another backup writes to " + folder + ", in process " + pid
+                        + ". Stop it, or choose another folder");
         try {
-            FolderHead head = new FolderHead(deployment, identity.toString());
-            if (!BackupFolder.isOne(folder) || !head.equals(FolderHead.read(folder))) { // the disk may be full
-                head.write(folder);
-            }
-            archive.removeUnfinished();
-            return archive;
-        } catch (IOException e) {
-            archive.close();
+            return new Archive(folder, lock, source, keep, now, warnings);
+        } catch (IOException | RuntimeException e) {
+            lock.close();
             throw e;
         }
     }
 
-    private static void requireSame(Path folder, String deployment, DeploymentIdentity identity, Set<String> histories)
-            throws IOException {
+    private static void requireSame(Path folder, Source source) throws IOException {
         FolderHead head = FolderHead.read(folder);
-        if (!head.deployment().equals(deployment)
-                && !identity.isSameAs(head.identity())
+        if (!head.deployment().equals(source.deployment)
+                && !source.hasIdentity.test(head.identity())
                 && BackupFolder.open(folder).runs().stream()
-                        .noneMatch(run -> histories.contains(run.record().history()))) {
-            throw new OperatorNeededException(folder + " is a backup of " + head.deployment() + ", and " + deployment
-                    + " has none of its servers. Choose another folder");
+                        .noneMatch(run -> source.histories.contains(run.index().history()))) {
+            throw new OperatorNeededException(
+                    head.damage() != null
+                            ? head.damage()
+                                    + ". Take that file from another copy of the backup, or choose another folder"
+                            : folder + " is a backup of " + head.deployment() + ", and " + source.deployment
+                                    + " has none of its servers. Choose another folder");
+        }
+    }
+
+    /** A folder of format 1 does not know its retention, but its oldest moment shows it. */
+    private Duration keepOf(BackupFolder before) {
+        Duration known = before.head().keep();
+        if (known != null) {
+            return known;
+        }
+        long days = Duration.between(
+                        before.oldestTime().orElse(Instant.EPOCH),
+                        before.latestTime().orElse(Instant.EPOCH))
+                .toDays();
+        if (days <= USUAL_KEEP.toDays()) {
+            return USUAL_KEEP;
+        }
+        warnings.accept("The folder has moments of " + days + " days, and does not know its --keep. It keeps "
+                + (days + 1) + "d from now on, until you give another --keep");
+        return Duration.ofDays(days + 1);
+    }
+
+    /** This may be an old copy of the folder, and the whole file may have been uploaded since. */
+    private void renameOpenMoments(BackupFolder before) throws IOException {
+        List<MomentFile> all = before.files().byClock;
+        MomentFile open = all.isEmpty() ? null : all.get(all.size() - 1);
+        if (open != null
+                && !open.serial().isOfFormat1()
+                && !head.listed().containsKey(folder.relativize(open.path()).toString())) {
+            PrivateFiles.force(open.path());
+            PrivateFiles.rename(
+                    open.path(),
+                    open.path()
+                            .resolveSibling(
+                                    Serial.random(open.serial().number()).toString()));
         }
     }
 
     private void removeUnfinished() throws IOException {
-        PrivateFiles.delete(folder.resolve(SPOOL));
-        for (Path shard : PrivateFiles.numbered(folder, Run.SHARD).values()) {
+        removeSpools();
+        for (Path shard : Serial.in(folder, Run.SHARD).values()) {
             for (Path run : PrivateFiles.list(shard)) {
-                if (run.getFileName().toString().matches(Run.PREFIX + "\\d+\\.tmp")) {
+                if (run.getFileName().toString().matches(Run.PREFIX + "[\\w-]+\\.tmp")) {
                     PrivateFiles.delete(run);
                 }
             }
+        }
+    }
+
+    private void removeSpools() throws IOException {
+        try {
+            PrivateFiles.delete(folder.resolve(SPOOL));
+        } catch (AccessDeniedException e) {
+            warnings.accept(
+                    "A backup of another user has left " + e.getFile() + ". Nothing needs it; delete it as that user");
         }
     }
 
@@ -90,24 +172,44 @@ public final class Archive implements AutoCloseable {
         return folder;
     }
 
+    /** Names this process. It comes after all names that the folder had, and before all new ones. */
+    public Serial session() {
+        return session;
+    }
+
+    /** How long moments are kept. */
+    public synchronized Duration keep() {
+        return Objects.requireNonNull(head.keep());
+    }
+
+    /** Replaces the list of what the folder must have. */
+    synchronized void list(Map<String, FolderHead.Listed> files) throws IOException {
+        if (!files.equals(head.listed()) || !head.equals(FolderHead.read(folder))) {
+            FolderHead next = new FolderHead(head.deployment(), head.identity(), head.keep(), files, null);
+            next.write(folder);
+            head = next;
+        }
+    }
+
     /** A new folder for what has arrived and is not in a run yet. */
-    public Path newSpool() throws IOException {
-        return PrivateFiles.folder(folder.resolve(SPOOL).resolve(Integer.toString(spools.incrementAndGet())));
+    public synchronized Path newSpool() throws IOException {
+        return PrivateFiles.folder(PrivateFiles.folder(folder.resolve(SPOOL)).resolve(session.tag() + "-" + ++spools));
+    }
+
+    synchronized Serial newSerial(Instant now) {
+        last = last.next(now);
+        return last;
     }
 
     /** The name for a shard's next run. */
-    public synchronized Path newRun(int shard) throws IOException {
-        Path its = PrivateFiles.folder(folder.resolve(Run.SHARD + shard));
-        NavigableMap<Integer, Path> runs = PrivateFiles.numbered(its, Run.PREFIX);
-        int number = Math.max(lastRun.getOrDefault(shard, 0), runs.isEmpty() ? 0 : runs.lastKey()) + 1;
-        lastRun.put(shard, number);
-        return its.resolve(Run.PREFIX + number);
+    public Path newRun(int shard, Instant now) throws IOException {
+        return PrivateFiles.folder(folder.resolve(Run.SHARD + shard)).resolve(Run.PREFIX + newSerial(now));
     }
 
     @Override
     public void close() throws IOException {
         try (lock) {
-            PrivateFiles.delete(folder.resolve(SPOOL));
+            removeSpools();
         }
     }
 }

@@ -2,6 +2,7 @@ package dev.lockstep.sync.internal.archive;
 
 import dev.lockstep.sync.internal.file.ServerFiles;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.topology.Position;
 import java.io.IOException;
 import java.nio.file.FileVisitResult;
 import java.nio.file.Files;
@@ -11,27 +12,22 @@ import java.nio.file.SimpleFileVisitor;
 import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Duration;
 import java.time.Instant;
-import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.Comparator;
-import java.util.HashSet;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.NavigableMap;
 import java.util.Optional;
-import java.util.Set;
-import java.util.TreeMap;
-import java.util.TreeSet;
+import java.util.function.BiPredicate;
+import java.util.function.Consumer;
+import java.util.stream.Collectors;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A backup as it was when it was opened. It writes nothing and takes no lock, so a backup may be running. Opening reads no file of
- * data. Every method throws {@link OperatorNeededException} if the folder cannot be read. Immutable.
+ * A backup as it was when it was opened. It writes nothing and takes no lock, so a backup may be running. Opening compares the sizes of
+ * files, but not their checksums. Every method throws {@link OperatorNeededException} if the folder cannot be read. Immutable.
  */
 public final class BackupFolder {
-
     /** The writes of a moment usually arrive within a second. */
     public static final Duration LONGEST_DELAY = Duration.ofSeconds(30);
 
@@ -41,258 +37,153 @@ public final class BackupFolder {
     /** A time without a sound moment. It begins at one. */
     public record Gap(Instant from, Instant to, String why) {}
 
+    /**
+     * Sound moments by the clock without a gap, which need the same snapshots.
+     *
+     * @param bytes that a restore of the last one reads, unpacked
+     */
+    public record Period(Moment first, Moment last, long bytes) {}
+
+    /**
+     * A sound moment that has a name.
+     *
+     * @param incident null if it is an exact one
+     * @param isPinned whether it stays beyond the retention
+     */
+    public record Named(
+            String name, Moment moment, @Nullable Incident incident, boolean isPinned) {}
+
     private final Path folder;
-    private final FolderHead head;
-    private final List<Run> runs = new ArrayList<>();
-    private final List<MomentFile> byClock = new ArrayList<>();
-    private final List<MomentFile> named = new ArrayList<>();
-    private final List<String> damage = new ArrayList<>();
-    private final Set<Path> damagedRuns = new HashSet<>();
+    private final FolderReader files;
     private final Timeline timeline;
 
-    private BackupFolder(Path folder) throws IOException {
+    private BackupFolder(Path folder, Map<Path, MomentFile> known) throws IOException {
         this.folder = folder;
-        this.head = FolderHead.read(folder);
-        for (Path file :
-                PrivateFiles.numbered(folder.resolve(MomentFile.CLOCK), "").values()) {
-            readMoments(file, byClock);
-        }
-        for (Path file : PrivateFiles.list(folder.resolve(MomentFile.EXACT))) {
-            if (MomentFile.NAME.matcher(file.getFileName().toString()).matches()) {
-                readMoments(file, named);
-            }
-        }
-        for (Map.Entry<Integer, Path> shard :
-                PrivateFiles.numbered(folder, Run.SHARD).entrySet()) {
-            for (Path run : PrivateFiles.numbered(shard.getValue(), Run.PREFIX).values()) {
-                readRun(shard.getKey(), run);
-            }
-        }
-        if (byClock.isEmpty() && !named.isEmpty()) {
-            damage.add("The moments in " + folder.resolve(MomentFile.CLOCK) + " are missing");
-        }
-        this.timeline = new Timeline(runs, Run::holds, byClock, named);
-        damage.addAll(timeline.damage());
+        this.files = new FolderReader(folder, known);
+        this.timeline = timeline(Run::holds, files.byClock);
     }
 
-    /** Whether this is the folder of a backup, of whatever format. */
+    /** Whether this is the folder of a backup, of whatever format, even one that has lost its head. */
     public static boolean isOne(Path folder) {
-        return Files.isRegularFile(folder.resolve(FolderHead.FILE));
+        try {
+            return Files.isRegularFile(folder.resolve(FolderHead.FILE))
+                    || (Files.isDirectory(folder.resolve(MomentFile.CLOCK))
+                            && !Serial.in(folder, Run.SHARD).isEmpty());
+        } catch (IOException e) {
+            return false;
+        }
     }
 
     /** Whether it is known that this is no backup. A folder that may not be read is neither this nor {@link #isOne}. */
     public static boolean isAbsent(Path folder) {
-        return Files.notExists(folder.resolve(FolderHead.FILE)) || Files.isRegularFile(folder);
+        return !isOne(folder) && (Files.notExists(folder.resolve(FolderHead.FILE)) || Files.isRegularFile(folder));
     }
 
     public static BackupFolder open(Path folder) {
+        return open(folder, Map.of());
+    }
+
+    /** The folder as it is now. It does not read the files of moments again that have kept their sizes. */
+    public BackupFolder reopen() {
+        return open(folder, momentFiles().stream().collect(Collectors.toMap(MomentFile::path, file -> file)));
+    }
+
+    private static BackupFolder open(Path folder, Map<Path, MomentFile> known) {
+        if (isAbsent(folder)) {
+            throw new OperatorNeededException(folder + " is no backup: it has no file " + FolderHead.FILE
+                    + ". Name the folder that lockstep backup got as --dir");
+        }
         try {
-            return new BackupFolder(folder);
-        } catch (NoSuchFileException e) {
-            throw new OperatorNeededException(
-                    folder + " is no backup: it has no file " + FolderHead.FILE
-                            + ". Name the folder that lockstep backup got as --dir",
-                    e);
+            return new BackupFolder(folder, known);
         } catch (IOException e) {
             throw unreadable(folder, e);
         }
     }
 
-    private static OperatorNeededException unreadable(Path folder, IOException e) {
+    static OperatorNeededException unreadable(Path folder, IOException e) {
         return new OperatorNeededException(
                 "The backup in " + folder + " cannot be read: " + e + ". Only the user who made it may read it", e);
     }
 
-    private void readMoments(Path file, List<MomentFile> into) throws IOException {
-        try {
-            Optional.ofNullable(MomentFile.read(file)).ifPresent(into::add);
-        } catch (NoSuchFileException e) {
-            // a running backup has just deleted it
-        } catch (IllegalArgumentException e) {
-            damage.add(file + " is damaged: " + e.getMessage());
-        }
-    }
-
-    private void readRun(int shard, Path path) throws IOException {
-        String found;
-        try {
-            Run run = Run.read(shard, path);
-            runs.add(run);
-            found = run.damage();
-        } catch (NoSuchFileException e) {
-            found = e.getFile() + " is missing";
-        } catch (IllegalArgumentException e) {
-            found = path + " is damaged: " + e.getMessage();
-        }
-        if (found != null && Files.exists(path)) { // else a running backup has just deleted it
-            damage.add(found);
-            damagedRuns.add(path);
-        }
-    }
-
-    /** The latest moment. It is refused if one of its files is missing or has another size. */
+    /** As {@link MomentChoice#latest}. */
     public Cut latest() {
-        try {
-            Timeline.Stretch last = timeline.latest().orElseThrow(() -> refusal("has no moment yet", null));
-            if (!damage.isEmpty()) {
-                Timeline listed = new Timeline(runs, Run::lists, byClock, named);
-                Instant time = listed.latest().orElse(last).last().time();
-                if (time.isAfter(last.last().time())) {
-                    throw refusal("cannot restore its latest moment, " + time, time);
-                }
-            }
-            return cut(last, last.last());
-        } catch (IOException e) {
-            throw unreadable(folder, e);
-        }
-    }
-
-    /**
-     * The latest moment that is not after a time. A time in a gap, before the first moment or after the last one is refused, and so
-     * is a second whose moment came too late.
-     */
-    public Cut at(Instant time) {
-        try {
-            Timeline.Stretch exact = null;
-            for (Timeline.Stretch one : timeline.exact()) {
-                exact = one.last().time().isAfter(time) ? exact : one;
-            }
-            Timeline.Stretch around = around(time);
-            NavigableMap<Instant, Moment> near = around == null ? new TreeMap<>() : momentsOf(around);
-            Map.Entry<Instant, Moment> found = near.floorEntry(time);
-            Cut cut;
-            if (exact != null && !exact.last().time().isBefore(found == null ? time : found.getKey())) {
-                cut = cut(exact, exact.last());
-            } else if (around != null && found != null) {
-                cut = cut(around, found.getValue());
-            } else {
-                throw refusal("has no moment at " + time + gapAround(time), time);
-            }
-            if (cut.time().isBefore(time.truncatedTo(ChronoUnit.SECONDS).minus(BEFORE_A_SECOND))) {
-                throw refusal(
-                        "has no moment at " + time + ", because the moment of that second came too late",
-                        time,
-                        near.keySet());
-            }
-            return cut;
-        } catch (IOException e) {
-            throw unreadable(folder, e);
-        }
-    }
-
-    private String gapAround(Instant time) {
-        return gaps().stream()
-                .filter(gap -> gap.from.isBefore(time) && gap.to.isAfter(time))
-                .map(gap -> ", which is in a gap: " + gap.why)
-                .findFirst()
-                .orElse("");
-    }
-
-    /** The last stretch that contains a time, or is followed by the next one without a gap at that time. */
-    private Timeline.@Nullable Stretch around(Instant time) {
-        List<Timeline.Stretch> all = timeline.stretches();
-        for (int i = all.size() - 1; i >= 0; i--) {
-            Timeline.Stretch next = i + 1 < all.size() ? all.get(i + 1) : null;
-            boolean goesOn = next != null
-                    && next.gap() == null
-                    && time.isBefore(next.first().time());
-            if (!time.isBefore(all.get(i).first().time())
-                    && (goesOn || !time.isAfter(all.get(i).last().time()))) {
-                return all.get(i);
-            }
-        }
-        return null;
-    }
-
-    private static NavigableMap<Instant, Moment> momentsOf(Timeline.Stretch stretch) throws IOException {
-        NavigableMap<Instant, Moment> all = new TreeMap<>();
-        try {
-            stretch.file().all().forEach(moment -> all.put(moment.time(), moment));
-        } catch (IllegalArgumentException e) {
-            throw new OperatorNeededException(
-                    stretch.file().path() + " is damaged: " + e.getMessage()
-                            + ". Delete that line, or choose another time",
-                    e);
-        }
-        return all.tailMap(stretch.first().time(), true).headMap(stretch.last().time(), true);
-    }
-
-    /** The exact moment that has this name. */
-    public Cut named(String name) {
-        for (Timeline.Stretch one : timeline.exact()) {
-            if (one.file().name().equals(name)) {
-                try {
-                    return cut(one, one.last());
-                } catch (IOException e) {
-                    throw unreadable(folder, e);
-                }
-            }
-        }
-        for (MomentFile file : named) {
-            if (file.name().equals(name)) {
-                Instant time = file.first().time();
-                throw refusal("lacks the writes of a shard up to the moment '" + name + "', " + time, time);
-            }
-        }
-        List<String> names = List.copyOf(exactMoments().keySet());
-        throw new OperatorNeededException("The backup in " + folder + " has no moment with the name '" + name + "'. "
-                + (names.isEmpty()
-                        ? "It has no named moments; give a time"
-                        : "Give a time, or a name such as "
-                                + String.join(", ", names.subList(Math.max(0, names.size() - 5), names.size()))));
-    }
-
-    private Cut cut(Timeline.Stretch stretch, Moment moment) throws IOException {
-        List<Cut.Shard> shards = new ArrayList<>();
-        for (int i = 0; i < stretch.runs().size(); i++) {
-            shards.add(stretch.runs().get(i).upTo(moment.positions().get(i).offset(), moment.slotsOf(i)));
-        }
-        boolean isExact = named.contains(stretch.file());
-        return new Cut(moment.time(), isExact, isExact ? stretch.file().name() : null, shards);
-    }
-
-    private OperatorNeededException refusal(String what, @Nullable Instant time) {
-        return refusal(what, time, Set.of());
-    }
-
-    /** @param near the times of moments within a stretch, of which the timeline has only the ends */
-    private OperatorNeededException refusal(String what, @Nullable Instant time, Set<Instant> near) {
-        StringBuilder text = new StringBuilder("The backup in " + folder + " " + what + ". ");
-        damage.stream().limit(3).forEach(line -> text.append(line).append(". "));
-        TreeSet<Instant> usable = new TreeSet<>(near);
-        timeline.all()
-                .forEach(one ->
-                        usable.addAll(List.of(one.first().time(), one.last().time())));
-        if (time == null || usable.isEmpty()) {
-            return new OperatorNeededException(
-                    text
-                            + "Expected a snapshot of every shard, and a moment after it: let lockstep backup run until it reports one");
-        }
-        Instant before = usable.floor(time);
-        Instant after = usable.ceiling(time);
-        return new OperatorNeededException(text + "Choose another time: the nearest before it is "
-                + (before == null ? "none" : before) + ", the nearest after it is "
-                + (after == null ? "none" : after));
+        return new MomentChoice(this, false).latest();
     }
 
     /** The deployment's name, without secrets. */
     public String deployment() {
-        return head.deployment();
+        return files.head.deployment();
     }
 
+    /** How long moments are kept; empty if the folder does not know. */
+    public Optional<Duration> keep() {
+        return Optional.ofNullable(files.head.keep());
+    }
+
+    /** A moment that is pinned does not count. */
     public Optional<Instant> oldestTime() {
-        return timeline.all().map(one -> one.first().time()).min(Comparator.naturalOrder());
+        return timeline.asked().map(one -> one.first().time()).min(Comparator.naturalOrder());
     }
 
     public Optional<Instant> latestTime() {
         return timeline.latest().map(one -> one.last().time());
     }
 
-    /** The times of the sound exact moments by their names, oldest first. */
-    public Map<String, Instant> exactMoments() {
-        Map<String, Instant> times = new LinkedHashMap<>();
-        timeline.exact().forEach(one -> times.put(one.file().name(), one.last().time()));
-        return times;
+    /** The time of the latest sound moment by the clock, if this process has taken it. The clock alone cannot tell that. */
+    public Optional<Instant> latestOf(Serial session) {
+        return timeline.lastByClock()
+                .filter(one -> one.file().serial().tag().equals(session.tag()))
+                .map(one -> one.last().time());
+    }
+
+    /** Oldest first. */
+    public List<Named> named() {
+        Timeline.Stretch pinned = Retention.pinned(timeline).orElse(null);
+        return timeline.named().stream()
+                .map(one -> new Named(one.file().name(), one.last(), one.file().incident(), one.equals(pinned)))
+                .toList();
+    }
+
+    /** The last sound moment by the clock that meets a condition, which holds up to some moment of each file if for any. */
+    public Optional<Moment> lastBefore(BiPredicate<Moment, List<Run>> isBefore) throws IOException {
+        List<Timeline.Stretch> all = timeline.stretches();
+        for (int i = all.size() - 1; i >= 0; i--) {
+            Timeline.Stretch one = all.get(i);
+            if (isBefore.test(one.first(), one.runs())) {
+                return one.moments().stream()
+                        .filter(moment -> isBefore.test(moment, one.runs()))
+                        .reduce((earlier, later) -> later);
+            }
+        }
+        return Optional.empty();
+    }
+
+    /** The runs that the latest sound moment by the clock needs. */
+    public List<Path> latestRuns() {
+        return timeline.lastByClock().stream()
+                .flatMap(one -> one.runs().stream())
+                .map(Run::folder)
+                .toList();
+    }
+
+    /** Whether a moment has this name, sound or not. */
+    public boolean hasName(String name) {
+        return files.named.stream().anyMatch(file -> file.name().equals(name));
+    }
+
+    /** In the order in which they were taken. */
+    public List<Period> periods() {
+        List<Period> periods = new ArrayList<>();
+        List<Run> before = List.of();
+        for (Timeline.Stretch one : timeline.stretches()) {
+            boolean goesOn = one.gap() == null && one.runs().equals(before);
+            Moment first = goesOn ? periods.remove(periods.size() - 1).first : one.first();
+            periods.add(new Period(first, one.last(), 0));
+            before = one.runs();
+        }
+        return periods.stream()
+                .map(period -> new Period(period.first, period.last, timeline.bytesOf(period.last)))
+                .toList();
     }
 
     /** The gaps between the moments by the clock, oldest first. The last one ends at no sound moment if writes have stopped arriving. */
@@ -306,28 +197,42 @@ public final class BackupFolder {
                         new Gap(all.get(i - 1).last().time(), all.get(i).first().time(), why));
             }
         }
-        Instant asked = byClock.isEmpty()
-                ? Instant.MIN
-                : byClock.get(byClock.size() - 1).last().time();
+        Instant asked = lastAsked();
         latestTime()
                 .filter(latest -> asked.isAfter(latest.plus(LONGEST_DELAY)))
                 .ifPresent(latest -> gaps.add(new Gap(latest, asked, Timeline.NO_DATA)));
         return gaps;
     }
 
-    /** The runs whose record and manifest can be read, by shard and then oldest first. */
-    public List<Run> runs() {
-        return List.copyOf(runs);
+    /** The time of the last moment by the clock, sound or not. */
+    Instant lastAsked() {
+        return files.byClock.isEmpty()
+                ? Instant.EPOCH
+                : files.byClock.get(files.byClock.size() - 1).last().time();
     }
 
-    /** What is missing, has another size or cannot be parsed, each as a sentence that names the file. No checksum is compared. */
+    /** The runs whose index can be read, by shard and then oldest first. */
+    public List<Run> runs() {
+        return List.copyOf(files.runs);
+    }
+
+    /** What is missing, has another size or cannot be parsed, each as a sentence that names the file. */
     public List<String> damage() {
-        return List.copyOf(damage);
+        return Stream.of(
+                        Stream.ofNullable(files.head.damage()),
+                        files.damage.stream().map(FolderReader.Damage::text),
+                        files.runs.stream().flatMap(run -> Stream.ofNullable(run.damage())),
+                        timeline.damage().stream())
+                .flatMap(texts -> texts)
+                .distinct()
+                .toList();
     }
 
     /** Whether a run has lost a file or is gone, so that writing to it adds no sound moment. */
     public boolean isBroken(Path run) {
-        return damagedRuns.contains(run) || Files.notExists(run);
+        return files.damage.stream().anyMatch(damage -> damage.path().equals(run))
+                || files.runs.stream().anyMatch(one -> one.folder().equals(run) && one.damage() != null)
+                || Files.notExists(run);
     }
 
     /** The size of all files, now. */
@@ -352,31 +257,72 @@ public final class BackupFolder {
         return sum[0];
     }
 
-    /** The files of each run, as far as their sizes are right. */
-    public List<ServerFiles> intactFiles() {
+    /**
+     * Reads all lines of moments, and the open increments. Returns the files of each run, as far as their sizes are right.
+     *
+     * @param damage learns of what {@link #damage} cannot see
+     */
+    public List<ServerFiles> examine(Consumer<String> damage, Consumer<String> warnings) {
+        List<ServerFiles> all = new ArrayList<>();
         try {
-            List<ServerFiles> all = new ArrayList<>();
-            for (Run run : runs) {
-                all.add(run.intactFiles());
+            for (MomentFile file : momentFiles()) {
+                try {
+                    Optional.ofNullable(file.all().damage()).ifPresent(damage);
+                } catch (NoSuchFileException e) {
+                    // a running backup has just deleted it
+                }
             }
-            return all;
+            for (Run run : files.runs) {
+                try {
+                    all.add(new ServerFiles(
+                            run.folder(), run.intactEnd() < 0 ? List.of() : run.upTo(run.intactEnd(), damage), null));
+                    Optional.ofNullable(run.wrongManifest()).ifPresent(warnings);
+                } catch (NoSuchFileException e) {
+                    // as above
+                }
+            }
         } catch (IOException e) {
             throw unreadable(folder, e);
         }
+        return all;
     }
 
-    /** The file of the latest moments by the clock; null if there is none. */
-    @Nullable
-    Path lastMomentFile() {
-        return byClock.isEmpty() ? null : byClock.get(byClock.size() - 1).path();
+    /** Puts what a sound moment needs on the disk. A reader may see it a little sooner. */
+    public void force() throws IOException {
+        for (Timeline.Stretch last : timeline.lastByClock().stream().toList()) {
+            PrivateFiles.force(last.file().path());
+        }
+        for (Run run : files.runs) {
+            run.force();
+        }
+    }
+
+    Path folder() {
+        return folder;
+    }
+
+    FolderHead head() {
+        return files.head;
+    }
+
+    FolderReader files() {
+        return files;
+    }
+
+    long highestNumber() {
+        return files.highestNumber;
     }
 
     Timeline timeline() {
         return timeline;
     }
 
+    Timeline timeline(BiPredicate<Run, Position> holds, List<MomentFile> byClock) throws IOException {
+        return new Timeline(files.runs, holds, byClock, files.named);
+    }
+
     /** All files of moments, sound or not. */
     List<MomentFile> momentFiles() {
-        return Stream.concat(byClock.stream(), named.stream()).toList();
+        return Stream.concat(files.byClock.stream(), files.named.stream()).toList();
     }
 }

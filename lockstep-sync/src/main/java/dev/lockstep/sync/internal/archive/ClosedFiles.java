@@ -6,19 +6,22 @@ import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Stream;
 import java.util.zip.Deflater;
 import java.util.zip.GZIPOutputStream;
 
 /** Packs the closed files of a backup, and hands each to the user's command once. Confined to one thread. */
 public final class ClosedFiles {
     /* A list in the folder says what the command has taken, so a restart neither repeats nor skips a file. The files that describe the
-     * data change every second. They follow the data, so that a copy never names a closed file long before it has it. */
+     * data follow it, and the head comes last. So a copy never names a closed file long before it has it. */
 
     private static final String HANDED = ".handed";
     private static final Duration LONGEST_COMMAND = Duration.ofHours(6);
@@ -26,50 +29,112 @@ public final class ClosedFiles {
     private final Path folder;
     private final boolean packs;
     private final List<String> command;
+    private final Clock clock;
     private final Set<String> handed = new HashSet<>();
-    private boolean describe = true;
+    private final Set<String> present = new HashSet<>();
+    private UploadNote upload;
 
-    /** @param command the program and its first arguments; none to hand nothing on */
-    public ClosedFiles(Path folder, boolean packs, List<String> command) throws IOException {
+    /**
+     * @param command the program and its first arguments; none to hand nothing on
+     * @param lag by how much its copy is meant to be behind at most
+     */
+    public ClosedFiles(Path folder, boolean packs, List<String> command, Duration lag, Clock clock) throws IOException {
         this.folder = folder;
         this.packs = packs;
         this.command = command;
-        if (Files.exists(folder.resolve(HANDED))) {
+        this.clock = clock;
+        String program = CheckedText.sum(String.join("\0", command));
+        UploadNote former = UploadNote.read(folder).orElse(null);
+        boolean isSame = former != null && former.program().equals(program);
+        this.upload = former != null && isSame
+                ? new UploadNote(
+                        program, lag, former.since(), former.reaches(), former.failingSince(), former.failure())
+                : new UploadNote(program, lag, clock.instant(), null, null, "");
+        // Another program may copy to another place, which has nothing yet.
+        if ((former == null || isSame) && Files.exists(folder.resolve(HANDED))) {
             handed.addAll(Files.readAllLines(folder.resolve(HANDED), StandardCharsets.ISO_8859_1));
+        }
+        if (!command.isEmpty() && !upload.equals(former)) {
+            save();
+            upload.write(folder);
         }
     }
 
-    /** Handles the files that were closed since the last call. */
-    public void turn(BackupFolder backup) throws IOException, InterruptedException {
-        if (!packs && command.isEmpty()) {
+    /**
+     * Handles the files that were closed since the last call.
+     *
+     * @param open the files of moments from this one on may grow
+     */
+    public void turn(BackupFolder backup, Serial open) throws IOException, InterruptedException {
+        List<RunFile> data = new ArrayList<>();
+        for (Run run : backup.runs()) {
+            data.addAll(run.wholeFiles());
+        }
+        for (RunFile file : data) {
+            if (packs && Files.exists(file.plain())) {
+                pack(file.plain());
+            }
+        }
+        if (command.isEmpty()) {
             return;
         }
-        Set<String> present = new HashSet<>();
-        List<Path> describing = new ArrayList<>(List.of(folder.resolve(FolderHead.FILE)));
-        for (Run run : backup.runs()) {
-            for (RunFile file : run.wholeFiles()) {
-                if (packs && Files.exists(file.plain())) {
-                    pack(file.plain());
-                }
-                describe |= hand(file.onDisk(), present, true);
+        List<MomentFile> byClock = backup.files().byClock.stream()
+                .filter(file -> file.serial().compareTo(open) < 0)
+                .toList();
+        try {
+            present.clear();
+            for (RunFile file : data) {
+                hand(file.onDisk());
             }
-            describing.addAll(
-                    List.of(RunFile.manifest(run.folder()), run.folder().resolve(RunRecord.FILE)));
-        }
-        for (MomentFile file : backup.momentFiles()) {
-            if (file.path().equals(backup.lastMomentFile())) {
-                describing.add(file.path());
-            } else {
-                hand(file.path(), present, true);
+            for (Run run : backup.runs()) {
+                handIndex(run.index());
             }
+            for (MomentFile file : Stream.concat(byClock.stream(), backup.files().named.stream())
+                    .toList()) {
+                hand(file.path());
+            }
+            hand(folder.resolve(FolderHead.FILE));
+        } catch (IOException e) {
+            if (!Thread.currentThread().isInterrupted()) {
+                note(upload.failing(String.valueOf(e.getMessage()), clock.instant()));
+            }
+            throw e;
         }
-        for (Path file : describing) {
-            hand(file, present, describe);
-        }
-        describe = false;
+        note(upload.reaching(backup.timeline(Run::holdsClosed, byClock)
+                .latest()
+                .map(one -> one.last().time())
+                .orElse(null)));
         if (handed.retainAll(present)) {
             save();
         }
+    }
+
+    private void note(UploadNote next) throws IOException {
+        if (!next.equals(upload)) {
+            next.write(folder);
+            upload = next;
+        }
+    }
+
+    private void handIndex(RunIndex index) throws IOException, InterruptedException {
+        Path copy = index.handedAs();
+        String version = CheckedText.sum(index.lines().toString());
+        boolean needsCopy = !copy.equals(index.path()) && !handed.contains(entry(copy, version));
+        try {
+            if (needsCopy) {
+                CheckedText.write(copy, index.lines());
+            }
+            hand(copy, version);
+        } finally {
+            if (needsCopy) {
+                Files.deleteIfExists(copy);
+            }
+        }
+        hand(RunFile.manifest(index.run()), version);
+    }
+
+    private String entry(Path file, String version) {
+        return folder.relativize(file) + " " + version;
     }
 
     private static void pack(Path plain) throws IOException {
@@ -92,22 +157,19 @@ public final class ClosedFiles {
         }
     }
 
-    /** Returns whether the command has run. */
-    private boolean hand(Path file, Set<String> present, boolean due) throws IOException, InterruptedException {
-        if (command.isEmpty()) {
-            return false;
+    private void hand(Path file) throws IOException, InterruptedException {
+        hand(file, Files.size(file) + " " + Files.getLastModifiedTime(file).toMillis());
+    }
+
+    private void hand(Path file, String version) throws IOException, InterruptedException {
+        String entry = entry(file, version);
+        present.add(entry);
+        if (!handed.contains(entry) && Files.exists(file)) {
+            run(folder.relativize(file).toString());
+            handed.add(entry);
+            Files.writeString(
+                    folder.resolve(HANDED), "\n" + entry, StandardOpenOption.CREATE, StandardOpenOption.APPEND);
         }
-        String name = folder.relativize(file).toString();
-        String version = name + " " + Files.size(file) + " "
-                + Files.getLastModifiedTime(file).toMillis();
-        present.add(version);
-        if (!due || handed.contains(version)) {
-            return false;
-        }
-        run(name);
-        handed.add(version);
-        save();
-        return true;
     }
 
     private void save() throws IOException {

@@ -4,6 +4,7 @@ import dev.lockstep.sync.internal.file.ServerFiles;
 import dev.lockstep.topology.SlotRange;
 import java.time.Instant;
 import java.util.List;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -11,13 +12,40 @@ import org.jspecify.annotations.Nullable;
  *
  * @param exact whether all shards were in this state at once; else each was in it within the time that one question took
  * @param name null for a moment by the clock
+ * @param warnings why this may not be the data that the user expects
+ * @param salvaged what each shard holds instead, if this is no moment at all; else empty
  */
-public record Cut(Instant time, boolean exact, @Nullable String name, List<Cut.Shard> shards) {
+public record Cut(
+        Instant time,
+        boolean exact,
+        @Nullable String name,
+        List<Cut.Shard> shards,
+        List<String> warnings,
+        List<String> salvaged) {
 
     public Cut {
         shards = List.copyOf(shards);
+        warnings = List.copyOf(warnings);
+        salvaged = List.copyOf(salvaged);
     }
 
-    /** @param name of its folder, such as {@code shard-1} */
-    public record Shard(String name, ServerFiles files, List<SlotRange> slots) {}
+    /**
+     * @param name of its folder, such as {@code shard-1}
+     * @param slots that it owned
+     */
+    public record Shard(String name, ServerFiles files, List<SlotRange> slots) {
+
+        static Shard of(Run run, List<ServerFiles.Part> parts, ShardSlots slots) {
+            return new Shard(
+                    Run.SHARD + run.shard(),
+                    new ServerFiles(run.folder(), parts, slots.all(), SlotRange.toSet(slots.importing())),
+                    slots.owned());
+        }
+    }
+
+    /** The files of each shard. */
+    public List<ServerFiles> files(Consumer<String> warned) {
+        warnings.forEach(warned);
+        return shards.stream().map(Shard::files).toList();
+    }
 }

@@ -1,12 +1,17 @@
 package dev.lockstep.sync.internal.archive;
 
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.io.EOFException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.nio.charset.StandardCharsets;
+import java.time.Instant;
+import java.util.OptionalLong;
+import java.util.zip.CRC32C;
+import java.util.zip.CheckedInputStream;
+import java.util.zip.ZipException;
+import org.jspecify.annotations.Nullable;
 
-/** Finds the place in an increment that an offset of the source stands for. */
+/** Finds the place in an increment that an offset of the source stands for, and compares the checksums up to there. */
 final class IncrementScan {
     /* A unit is a command or a transaction, with any SELECT before it. It advances the offset by its length. Where the file differs
      * from the stream, because something was left out or rewritten, a line before the unit gives the offset of the unit's end. Lines
@@ -16,60 +21,83 @@ final class IncrementScan {
 
     private static final int LONGEST_LINE = 1024;
 
+    /**
+     * What a scan has found.
+     *
+     * @param bytes how many hold the sound units that end at the offset or before it
+     * @param end the last place that is known to be sound; null if there is none
+     * @param damage why the scan ended early; null if it did not
+     */
+    record Result(long bytes, @Nullable Mark end, @Nullable String damage) {}
+
     private final RunFile file;
-    private final InputStream in;
+    private final CheckedInputStream in;
     private long at;
+    private long sound;
+    private @Nullable Mark end;
 
     private IncrementScan(RunFile file, InputStream in) {
         this.file = file;
-        this.in = in;
+        this.in = new CheckedInputStream(in, new CRC32C());
     }
 
-    /**
-     * How many bytes hold the units that end at this offset or before it.
-     *
-     * @param written how many bytes of the file count
-     */
-    static long bytesUpTo(RunFile file, long written, long offset) throws IOException {
+    /** @param written how many bytes of the file count */
+    static Result upTo(RunFile file, long written, long offset) throws IOException {
+        IncrementScan scan = null;
         try (InputStream in = PrivateFiles.read(file.plain())) {
-            return new IncrementScan(file, in).find(written, offset);
+            scan = new IncrementScan(file, in);
+            scan.find(written, offset);
+            return new Result(scan.sound, scan.end, null);
+        } catch (IllegalArgumentException | EOFException | ZipException e) {
+            long sound = scan == null ? 0 : scan.sound;
+            return new Result(
+                    sound,
+                    scan == null ? null : scan.end,
+                    file.onDisk() + " is damaged after byte " + sound + ": "
+                            + (e instanceof EOFException ? "it ends within a command" : e.getMessage()));
         }
     }
 
-    private long find(long written, long wanted) throws IOException {
+    private void find(long written, long wanted) throws IOException {
         long found = 0;
         long offset = file.start();
         long told = -1;
         boolean transaction = false;
         while (at < written) {
             long from = at;
-            try {
-                String line = line();
-                if (line.startsWith("#")) {
-                    told = line.startsWith(OFFSET) ? Long.parseLong(line.substring(OFFSET.length())) : told;
-                    continue;
+            long crc = in.getChecksum().getValue();
+            String line = line();
+            if (line.startsWith(Mark.WORD)) {
+                Mark mark = Mark.parse(line, from, OptionalLong.of(crc));
+                end = mark;
+                sound = found;
+                if (mark.offset() >= wanted) {
+                    return;
                 }
+            } else if (line.startsWith(OFFSET)) {
+                told = CheckedText.number(line.substring(OFFSET.length()));
+            } else if (!line.startsWith("#")) {
                 String name = command(number(line, '*'));
                 offset += at - from;
                 transaction = name.equalsIgnoreCase("MULTI") || (transaction && !name.equalsIgnoreCase("EXEC"));
                 if (transaction || name.equalsIgnoreCase("SELECT")) {
                     continue;
                 }
-            } catch (NumberFormatException | EOFException e) {
-                throw new OperatorNeededException(
-                        file.onDisk() + " is damaged after byte " + from
-                                + "; expected a whole command there. Take the file from another copy of the backup, or"
-                                + " choose an earlier time",
-                        e);
+                offset = told >= 0 ? told : offset;
+                told = -1;
+                found = offset > wanted ? found : at;
+                if (!file.hasMarks()) {
+                    sound = found;
+                    end = new Mark(offset, -1, Instant.EPOCH, at);
+                    if (offset > wanted) {
+                        return;
+                    }
+                }
             }
-            offset = told >= 0 ? told : offset;
-            told = -1;
-            if (offset > wanted) {
-                break;
-            }
-            found = at;
         }
-        return found;
+        if (file.hasMarks() && (end == null ? 0 : end.bytes()) != written) {
+            throw new IllegalArgumentException("a checksum is missing");
+        }
     }
 
     /** Skips the words of a command, and returns the first if it is short. */
@@ -84,17 +112,17 @@ final class IncrementScan {
             }
             at += length;
             if (!line().isEmpty()) {
-                throw new NumberFormatException("a word is longer than announced");
+                throw new IllegalArgumentException("a word is longer than announced");
             }
         }
         return name;
     }
 
     private static long number(String line, char sign) {
-        if (line.length() < 2 || line.charAt(0) != sign || !line.chars().skip(1).allMatch(Character::isDigit)) {
-            throw new NumberFormatException("no length"); // the line may be part of a secret
+        if (line.isEmpty() || line.charAt(0) != sign) {
+            throw new IllegalArgumentException("a command is malformed"); // the line may be part of a secret
         }
-        return Long.parseLong(line.substring(1));
+        return CheckedText.number(line.substring(1));
     }
 
     private String line() throws IOException {

@@ -1,112 +1,192 @@
 package dev.lockstep.sync.internal.archive;
 
 import dev.lockstep.topology.Position;
-import java.io.BufferedReader;
 import java.io.IOException;
 import java.io.InputStream;
-import java.io.InputStreamReader;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Iterator;
 import java.util.List;
 import java.util.regex.Pattern;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A file of moments that follow each other without a gap, with the same histories and slots. Immutable.
+ * A file of moments that follow each other without a gap, with the same histories. Immutable.
  *
+ * @param name of a named moment; empty for moments by the clock
  * @param gap why moments are missing before its first one; null if none are
- * @param last the last one when the file was read
+ * @param incident null unless the backup has named this moment for one
+ * @param last the last one when the file was read. It may have the slots of the first; {@link #all} has the true ones
+ * @param size of its whole lines. A last line without its end is being written, or was cut by a crash
+ * @param damage of a line at its end, before which it then ends; null if there is none
  */
-record MomentFile(Path path, @Nullable String gap, Moment first, Moment last) {
-
-    /** The folder of the moments by the clock, in numbered files. */
+record MomentFile(
+        Path path,
+        Serial serial,
+        String name,
+        @Nullable String gap,
+        @Nullable Incident incident,
+        Moment first,
+        Moment last,
+        long size,
+        @Nullable String damage) {
+    /** The folder of the moments by the clock, each file named by a serial. */
     static final String CLOCK = "moments";
 
-    /** The folder of the exact moments, each in a file that has its name. */
+    /** The folder of the named moments, each in a file {@code NAME@SERIAL}. */
     static final String EXACT = "exact";
 
     /** A name begins with a letter, so it is never taken for a time. */
     static final Pattern NAME = Pattern.compile("[A-Za-z][A-Za-z0-9_.-]{0,63}(?<!\\.tmp)");
 
-    private static final int LONGEST_NUMBER = 21;
+    static final String GAP = "gap ";
+
+    private static final int FIRST_READ = 4 << 10;
+
+    /** The moments of a file up to its first damage, which is null if there is none. */
+    record Content(List<Moment> moments, @Nullable String damage) {}
 
     /**
      * Reads the beginning and the end of a file.
      *
-     * @return null if it has no moment
-     * @throws IllegalArgumentException if it is damaged
+     * @return null if it is of format 1, and has no moment
+     * @throws IllegalArgumentException if it is damaged before its first moment ends
      */
-    static @Nullable MomentFile read(Path path) throws IOException {
-        String gap = null;
-        List<Position> histories = new ArrayList<>();
-        List<String> slots = new ArrayList<>();
-        String line;
-        try (BufferedReader in =
-                new BufferedReader(new InputStreamReader(Files.newInputStream(path), StandardCharsets.UTF_8))) {
-            for (line = in.readLine(); line != null && !isMoment(line); line = in.readLine()) {
-                String[] words = line.split(" ", 3);
-                if (words[0].equals("shard") && words.length == 3) {
-                    histories.add(new Position(words[1], 0));
-                    slots.add(words[2]);
-                } else if (line.startsWith("gap ")) {
-                    gap = line.substring("gap ".length());
+    static @Nullable MomentFile read(Path path, Serial serial, String name) throws IOException {
+        long size = Files.size(path);
+        CheckedText.requireSmall(size);
+        Lines head = new Lines(serial);
+        for (long most = FIRST_READ; head.moments.isEmpty(); most *= 8) {
+            head = new Lines(serial);
+            for (Iterator<String> lines =
+                            whole(bytes(path, 0, Math.min(size, most))).iterator();
+                    lines.hasNext() && head.moments.isEmpty(); ) {
+                head.take(lines.next());
+            }
+            if (head.moments.isEmpty() && most >= size) {
+                if (serial.isOfFormat1()) {
+                    return null;
                 }
+                throw new IllegalArgumentException("it has no moment"); // it got its name with the first one
             }
         }
-        if (line == null) {
-            return null;
+        Moment first = head.moments.get(0);
+        long from = Math.max(0, size - FIRST_READ - 100L * first.shards().size());
+        String tail = bytes(path, from, size);
+        long wholeSize = from + tail.lastIndexOf('\n') + 1;
+        try {
+            String line = whole(tail).skip(1).reduce((earlier, later) -> later).orElse("");
+            if (Lines.isMoment(line)) {
+                head.take(line);
+                return new MomentFile(path, serial, name, head.gap, head.incident, first, head.last(), wholeSize, null);
+            }
+        } catch (IllegalArgumentException e) {
+            // all its lines tell where the damage begins
         }
-        Moment first = parse(line, new Moment(Instant.EPOCH, histories, slots));
-        List<Moment> tail = from(path, Files.size(path) - 3L * LONGEST_NUMBER * (slots.size() + 1), first);
-        if (tail.isEmpty()) {
-            tail = from(path, 0, first);
+        Content all = content(path, serial, size);
+        Moment last = all.moments.isEmpty() ? first : all.moments.get(all.moments.size() - 1);
+        return new MomentFile(path, serial, name, head.gap, head.incident, first, last, wholeSize, all.damage);
+    }
+
+    /** Reads all lines up to {@link #last}. */
+    Content all() throws IOException {
+        return content(path, serial, size);
+    }
+
+    private static Content content(Path path, Serial serial, long size) throws IOException {
+        Lines lines = new Lines(serial);
+        try {
+            whole(bytes(path, 0, size)).forEach(lines::take);
+            return new Content(lines.moments, null);
+        } catch (IllegalArgumentException e) {
+            return new Content(
+                    lines.moments,
+                    path + " is damaged"
+                            + (lines.moments.isEmpty()
+                                    ? ""
+                                    : " after " + lines.last().time()) + ": " + e.getMessage());
         }
-        return tail.isEmpty() ? null : new MomentFile(path, gap, first, tail.get(tail.size() - 1));
     }
 
-    String name() {
-        return path.getFileName().toString();
-    }
-
-    /** All moments up to {@link #last}. */
-    List<Moment> all() throws IOException {
-        return from(path, 0, first).stream()
-                .filter(moment -> !moment.time().isAfter(last.time()))
-                .toList();
-    }
-
-    /** The moments whose lines begin after a place. A last line without its end is being written, or was cut by a crash. */
-    private static List<Moment> from(Path path, long place, Moment like) throws IOException {
-        String text;
+    /** One character for each byte. */
+    private static String bytes(Path path, long from, long to) throws IOException {
         try (InputStream in = Files.newInputStream(path)) {
-            in.skipNBytes(Math.max(0, place));
-            text = new String(in.readAllBytes(), StandardCharsets.ISO_8859_1);
+            return in.skip(from) < from
+                    ? ""
+                    : new String(in.readNBytes((int) (to - from)), StandardCharsets.ISO_8859_1);
         }
-        return text.substring(0, text.lastIndexOf('\n') + 1)
-                .lines()
-                .skip(1)
-                .filter(MomentFile::isMoment)
-                .map(line -> parse(line, like))
-                .toList();
     }
 
-    private static boolean isMoment(String line) {
-        return !line.isEmpty() && Character.isDigit(line.charAt(0));
+    private static Stream<String> whole(String bytes) {
+        byte[] lines = bytes.substring(0, bytes.lastIndexOf('\n') + 1).getBytes(StandardCharsets.ISO_8859_1);
+        return new String(lines, StandardCharsets.UTF_8)
+                .replaceFirst("^\uFEFF", "")
+                .lines();
     }
 
-    private static Moment parse(String line, Moment like) {
-        String[] words = line.split(" ", -1);
-        if (words.length < 2 || words.length != like.positions().size() + 1) {
-            throw new IllegalArgumentException("a line has " + (words.length - 1) + " offsets for "
-                    + like.positions().size() + " shards");
+    /** Parses the lines of a file in their order. */
+    private static final class Lines {
+        private final boolean areSigned;
+        private final List<Moment> moments = new ArrayList<>();
+        private final List<Moment.Part> shards = new ArrayList<>();
+        private boolean isAfterMoment;
+        private @Nullable String gap;
+        private @Nullable Incident incident;
+
+        Lines(Serial serial) {
+            this.areSigned = !serial.isOfFormat1();
         }
-        List<Position> positions = new ArrayList<>();
-        for (int i = 1; i < words.length; i++) {
-            positions.add(new Position(like.positions().get(i - 1).history(), Long.parseLong(words[i])));
+
+        static boolean isMoment(String line) {
+            return !line.isEmpty() && Character.isDigit(line.charAt(0));
         }
-        return new Moment(Instant.ofEpochMilli(Long.parseLong(words[0])), positions, like.slots());
+
+        Moment last() {
+            return moments.get(moments.size() - 1);
+        }
+
+        void take(String written) {
+            String line = areSigned ? CheckedText.unsigned(written) : written;
+            if (isMoment(line)) {
+                moments.add(moment(line.split(" ", -1)));
+                isAfterMoment = true;
+            } else if (line.startsWith("shard ")) {
+                if (isAfterMoment) {
+                    shards.clear();
+                    isAfterMoment = false;
+                }
+                String[] words = CheckedText.words(line, 3);
+                shards.add(new Moment.Part(new Position(words[1], 0), ShardSlots.parse(words[2]), -1));
+            } else if (line.startsWith(GAP)) {
+                gap = line.substring(GAP.length());
+            } else if (line.startsWith(Incident.WORD)) {
+                incident = Incident.parse(line);
+            }
+        }
+
+        private Moment moment(String[] words) {
+            if (shards.isEmpty() || words.length != shards.size() + 1) {
+                throw new IllegalArgumentException(
+                        "a line has " + (words.length - 1) + " offsets for " + shards.size() + " shards");
+            }
+            List<Moment.Part> parts = new ArrayList<>();
+            for (Moment.Part like : shards) {
+                String[] numbers = words[parts.size() + 1].split(":", 2);
+                parts.add(new Moment.Part(
+                        new Position(like.position().history(), CheckedText.number(numbers[0])),
+                        like.slots(),
+                        numbers.length == 1 ? -1 : CheckedText.number(numbers[1], 1L << 40)));
+            }
+            Moment moment = new Moment(CheckedText.time(words[0]), parts);
+            if (!moments.isEmpty()
+                    && (moment.time().isBefore(last().time())
+                            || parts.size() != last().shards().size())) {
+                throw new IllegalArgumentException("a moment does not follow the one before it");
+            }
+            return moment;
+        }
     }
 }

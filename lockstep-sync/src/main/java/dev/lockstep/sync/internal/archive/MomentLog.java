@@ -6,53 +6,99 @@ import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.time.Duration;
 import java.time.Instant;
-import java.util.NavigableMap;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
-/** Writes the moments of a backup. Confined to one thread. */
+/** Writes the moments of a backup. Thread-safe. */
 public final class MomentLog {
+    /** How the names of exact moments begin that nobody has chosen. */
+    public static final String AUTO = "auto";
 
-    private static final Duration LONGEST_FILE = Duration.ofHours(1);
+    private static final long MOST_BYTES = 4 << 20;
     private static final Duration MISSED = Duration.ofMillis(1_900);
 
-    private final Path folder;
+    private final Archive archive;
     private @Nullable String gap = "the backup was not running";
-    private Path file;
-    private String head = "";
-    private Instant begun = Instant.EPOCH;
-    private Instant last = Instant.EPOCH;
+    private @Nullable Path file;
+    private Serial open;
+    private long bytes;
+    private @Nullable Moment last;
 
-    public MomentLog(Path backup) {
-        this.folder = backup.resolve(MomentFile.CLOCK);
-        this.file = folder;
+    public MomentLog(Archive archive) {
+        this.archive = archive;
+        this.open = archive.session();
     }
 
     /** There is no moment for this second. */
-    public void miss(String why) {
-        gap = gap == null ? why.replaceAll("\\p{Cntrl}", " ") : gap;
+    public synchronized void miss(String why) {
+        gap = gap == null ? CheckedText.oneLine(why) : gap;
     }
 
-    /** A moment need not outlast a crash of the machine, so it does not wait for the disk. */
-    public void add(Moment moment) throws IOException {
-        if (moment.time().isAfter(last.plus(MISSED)) || !moment.time().isAfter(last)) {
-            miss(moment.time().isAfter(last) ? "the backup or the source was too busy" : "the clock was set back");
+    /** Does not wait for the disk, which could delay the next moment. {@link #close} does. */
+    public synchronized void add(Moment moment) throws IOException {
+        Moment before = last;
+        if (before != null && !moment.time().isAfter(before.time())) {
+            miss("the clock was set back");
+        } else if (before != null && moment.time().isAfter(before.time().plus(MISSED))) {
+            miss("the backup or the source was too busy");
         }
         try {
-            if (gap != null || !head.equals(moment.head()) || moment.time().isAfter(begun.plus(LONGEST_FILE))) {
-                NavigableMap<Integer, Path> all = PrivateFiles.numbered(PrivateFiles.folder(folder), "");
-                file = folder.resolve(Integer.toString(all.isEmpty() ? 1 : all.lastKey() + 1));
-                head = moment.head();
-                begun = moment.time();
-                PrivateFiles.replace(file, (gap == null ? "" : "gap " + gap + "\n") + head + moment.line());
+            Path to = file;
+            if (to == null
+                    || before == null
+                    || gap != null
+                    || bytes > MOST_BYTES
+                    || !before.histories().equals(moment.histories())) {
+                begin(moment);
             } else {
-                Files.writeString(file, moment.line(), StandardOpenOption.APPEND);
+                String text = text(before.head().equals(moment.head()) ? List.of() : moment.head(), moment);
+                Files.writeString(to, text, StandardOpenOption.APPEND);
+                bytes += text.length();
             }
         } catch (IOException e) {
             miss("the folder could not be written");
             throw e;
         }
         gap = null;
-        last = moment.time();
+        last = moment;
+    }
+
+    private void begin(Moment moment) throws IOException {
+        close();
+        open = archive.newSerial(moment.time());
+        Path next =
+                PrivateFiles.folder(archive.folder().resolve(MomentFile.CLOCK)).resolve(open.toString());
+        PrivateFiles.replace(next, text(with(gap == null ? null : MomentFile.GAP + gap, moment.head()), moment));
+        file = next;
+        bytes = 0;
+    }
+
+    private static List<String> with(@Nullable String first, List<String> lines) {
+        return Stream.concat(Stream.ofNullable(first), lines.stream()).toList();
+    }
+
+    private static String text(List<String> before, Moment moment) {
+        return Stream.concat(before.stream(), Stream.of(moment.line()))
+                .map(line -> CheckedText.signed(line) + "\n")
+                .collect(Collectors.joining());
+    }
+
+    /** Puts the open file on the disk. The next moment begins another. */
+    public synchronized void close() throws IOException {
+        Path done = file;
+        if (done != null) {
+            file = null;
+            open = open.next(Instant.EPOCH);
+            PrivateFiles.force(done);
+        }
+    }
+
+    /** The files before this one are closed. */
+    public synchronized Serial open() {
+        return open;
     }
 
     /** @throws IllegalArgumentException if a moment cannot have this name */
@@ -63,13 +109,21 @@ public final class MomentLog {
         }
     }
 
-    /** The file of an exact moment. */
-    public static Path exact(Path backup, String name) {
-        return backup.resolve(MomentFile.EXACT).resolve(name);
+    /** A name such as {@code auto-20261222T143000Z}. */
+    public static String nameOf(String kind, Instant time) {
+        return kind + "-" + time.truncatedTo(ChronoUnit.SECONDS).toString().replaceAll("[-:]", "");
     }
 
-    public static void addExact(Path backup, String name, Moment moment) throws IOException {
-        PrivateFiles.folder(backup.resolve(MomentFile.EXACT));
-        PrivateFiles.replace(exact(backup, name), moment.head() + moment.line());
+    /**
+     * Adds a named moment, which any process may do. Returns its file.
+     *
+     * @param incident null for an exact moment
+     */
+    public static Path addNamed(Path backup, String name, Moment moment, @Nullable Incident incident)
+            throws IOException {
+        Path file = PrivateFiles.folder(backup.resolve(MomentFile.EXACT))
+                .resolve(name + "@" + Serial.random(moment.time().getEpochSecond()));
+        PrivateFiles.replace(file, text(with(incident == null ? null : incident.line(), moment.head()), moment));
+        return file;
     }
 }

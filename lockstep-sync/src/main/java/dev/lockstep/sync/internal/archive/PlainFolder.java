@@ -29,6 +29,7 @@ public final class PlainFolder {
             if (!PrivateFiles.listChosen(into).isEmpty()) {
                 throw new OperatorNeededException(into + " has files; expected a new or an empty folder");
             }
+            PrivateFiles.chosen(into);
             PrivateFiles.folder(draft);
             try {
                 for (Map.Entry<String, SoundData> shard : shards.entrySet()) {
@@ -50,7 +51,7 @@ public final class PlainFolder {
 
     private static void write(SoundData shard, Path folder, SoundData.Progress progress)
             throws IOException, InterruptedException {
-        PrivateFiles.folder(folder.resolve(RunFile.FOLDER));
+        PrivateFiles.folder(PrivateFiles.folder(folder).resolve(RunFile.FOLDER));
         StringBuilder manifest = new StringBuilder();
         for (int number = 0; number < shard.files().size(); number++) {
             RunFile to = RunFile.open(folder, number, 0);

@@ -9,18 +9,22 @@ import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.FileSystemException;
 import java.nio.file.Files;
+import java.nio.file.LinkOption;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileAttribute;
+import java.nio.file.attribute.PosixFileAttributeView;
+import java.nio.file.attribute.PosixFileAttributes;
 import java.nio.file.attribute.PosixFilePermissions;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.List;
-import java.util.NavigableMap;
 import java.util.Objects;
 import java.util.Set;
-import java.util.TreeMap;
 import java.util.function.UnaryOperator;
 import java.util.stream.Stream;
 import java.util.zip.GZIPInputStream;
@@ -28,9 +32,13 @@ import java.util.zip.GZIPInputStream;
 /** Makes files and folders that only their owner reads, and that outlast a crash of the machine. */
 final class PrivateFiles {
 
+    /** A file that seems older has got its time from a store that keeps none. */
+    private static final Duration LONGEST_COPY = Duration.ofDays(1);
+
     private PrivateFiles() {}
 
-    static Path folder(Path folder) throws IOException {
+    /** Makes the folder that the user has named, if there is none. */
+    static Path chosen(Path folder) throws IOException {
         if (!Files.isDirectory(folder)) {
             Files.createDirectories(folder, only(folder, "rwx------"));
             force(parent(folder));
@@ -38,17 +46,54 @@ final class PrivateFiles {
         return folder;
     }
 
+    /** Makes a folder within the chosen one, if there is none. */
+    static Path folder(Path folder) throws IOException {
+        return inherit(chosen(folder));
+    }
+
+    /** What root makes goes to the owner of its folder, who could not read it otherwise. */
+    private static Path inherit(Path made) throws IOException {
+        PosixFileAttributeView own =
+                Files.getFileAttributeView(made, PosixFileAttributeView.class, LinkOption.NOFOLLOW_LINKS);
+        if (own != null) {
+            PosixFileAttributes folder = Files.readAttributes(parent(made), PosixFileAttributes.class);
+            if (!own.getOwner().equals(folder.owner())) {
+                try {
+                    own.setOwner(folder.owner());
+                    own.setGroup(folder.group());
+                } catch (FileSystemException e) {
+                    // Only root may. Another user writes here because the folder's owner has allowed it.
+                }
+            }
+        }
+        return made;
+    }
+
     /** @param refusal as for {@link FolderLock#take} */
     static FolderLock lock(Path file, UnaryOperator<String> refusal) throws IOException {
+        if (Files.notExists(file)) {
+            create(file).close(); // not once it is locked: to close any channel to it would release the lock
+        }
         return FolderLock.take(file, refusal, only(file, "rw-------"));
     }
 
     /** Opens an empty file, in place of any that has this name. */
     static FileChannel create(Path file) throws IOException {
-        return FileChannel.open(
+        FileChannel channel = FileChannel.open(
                 file,
-                Set.of(StandardOpenOption.CREATE, StandardOpenOption.TRUNCATE_EXISTING, StandardOpenOption.WRITE),
+                Set.of(
+                        StandardOpenOption.CREATE,
+                        StandardOpenOption.TRUNCATE_EXISTING,
+                        StandardOpenOption.WRITE,
+                        LinkOption.NOFOLLOW_LINKS),
                 only(file, "rw-------"));
+        try {
+            inherit(file);
+            return channel;
+        } catch (IOException e) {
+            channel.close();
+            throw e;
+        }
     }
 
     /** Replaces a file at once: a reader sees the old text or the new one. */
@@ -72,16 +117,30 @@ final class PrivateFiles {
         force(parent(to));
     }
 
-    /** The entries of a folder whose names are a prefix and a number, by that number; none if there is no such folder. */
-    static NavigableMap<Integer, Path> numbered(Path folder, String prefix) throws IOException {
-        TreeMap<Integer, Path> found = new TreeMap<>();
-        for (Path entry : list(folder)) {
-            String name = entry.getFileName().toString();
-            if (name.startsWith(prefix) && name.substring(prefix.length()).matches("\\d{1,9}")) {
-                found.put(Integer.parseInt(name.substring(prefix.length())), entry);
-            }
+    /** -1 if there is no such file. */
+    static long size(Path file) throws IOException {
+        try {
+            return Files.size(file);
+        } catch (NoSuchFileException e) {
+            return -1;
         }
-        return found;
+    }
+
+    /**
+     * Whether a file is short or missing only because this is a copy of a running backup, which read the file before it read the list
+     * that names it. Whatever cuts or deletes a file leaves a later time on it, or on its folder.
+     *
+     * @param made a time before which the file did not exist
+     * @param written a time before which it was not whole
+     */
+    static boolean wasCopiedEarly(Path file, Instant made, Instant written) throws IOException {
+        Path seen = file.toAbsolutePath();
+        while (Files.notExists(seen)) {
+            seen = parent(seen);
+        }
+        long changed = Files.getLastModifiedTime(seen).toInstant().getEpochSecond(); // tar keeps no more
+        long bound = (seen.equals(file.toAbsolutePath()) ? written : made).getEpochSecond();
+        return changed < bound - 1 && changed > bound - LONGEST_COPY.toSeconds();
     }
 
     /** The entries of a folder; none if there is no such folder. */
@@ -122,13 +181,20 @@ final class PrivateFiles {
         try {
             return new BufferedInputStream(Files.newInputStream(file), 1 << 16);
         } catch (NoSuchFileException e) {
-            return new BufferedInputStream(new GZIPInputStream(Files.newInputStream(packed(file)), 1 << 16), 1 << 16);
+            InputStream packed = Files.newInputStream(packed(file));
+            try {
+                return new BufferedInputStream(new GZIPInputStream(packed, 1 << 16), 1 << 16);
+            } catch (IOException noGzip) {
+                packed.close();
+                throw noGzip;
+            }
         }
     }
 
-    private static void force(Path folder) throws IOException {
-        if (isPosix(folder)) {
-            try (FileChannel channel = FileChannel.open(folder, StandardOpenOption.READ)) {
+    /** Puts a file or the entries of a folder on the disk. */
+    static void force(Path path) throws IOException {
+        if (isPosix(path)) {
+            try (FileChannel channel = FileChannel.open(path, StandardOpenOption.READ)) {
                 channel.force(true);
             }
         }

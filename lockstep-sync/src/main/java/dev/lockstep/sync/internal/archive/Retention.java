@@ -1,55 +1,184 @@
 package dev.lockstep.sync.internal.archive;
 
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
+import java.util.Map;
+import java.util.Optional;
 import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
-/** Deletes the moments of a backup that are too old, and the runs that no other moment needs. */
+/**
+ * What a backup keeps: the moments since a time, the last ones of the run before the latest, and the one before the source's largest loss
+ * of keys. It keeps all while it has no sound moment. Immutable.
+ */
 public final class Retention {
+    /** A copy that is made with tar takes its time, and must not miss a file that its head lists. */
+    private static final Duration UNLISTED_BEFORE = Duration.ofHours(1);
 
-    private Retention() {}
+    private static final String RELEASED = ".released";
+
+    private final BackupFolder backup;
+    private final List<MomentFile> moments;
+    private final Set<Path> runs = new HashSet<>();
+
+    private Retention(BackupFolder backup, Instant horizon) {
+        this.backup = backup;
+        Timeline timeline = backup.timeline();
+        List<Timeline.Stretch> all = timeline.stretches();
+        int from = Math.max(0, all.size() - 1);
+        while (from > 0 && all.get(from).runs().equals(all.get(all.size() - 1).runs())) {
+            from--;
+        }
+        boolean hasEarlierRun = !all.isEmpty()
+                && !all.get(from).runs().equals(all.get(all.size() - 1).runs());
+        List<Timeline.Stretch> kept =
+                new ArrayList<>(all.subList(hasEarlierRun ? from : Math.max(0, all.size() - 1), all.size()));
+        timeline.latest().ifPresent(kept::add);
+        pinned(timeline).ifPresent(kept::add);
+        Stream.concat(all.stream(), timeline.named().stream())
+                .filter(one -> !one.last().time().isBefore(horizon))
+                .forEach(kept::add);
+
+        Set<Path> needed = kept.stream().map(one -> one.file().path()).collect(Collectors.toSet());
+        List<MomentFile> byClock = backup.files().byClock;
+        this.moments = backup.momentFiles().stream()
+                .filter(file -> all.isEmpty()
+                        || needed.contains(file.path())
+                        || !file.last().time().isBefore(horizon)
+                        || file.path().equals(byClock.get(byClock.size() - 1).path())) // it may be being written
+                .toList();
+        kept.forEach(one -> one.runs().forEach(run -> runs.add(run.folder())));
+        // A run that no moment needs may still hold the last writes before a failure.
+        backup.runs().stream()
+                .filter(run -> all.isEmpty() || !run.writtenAt().isBefore(horizon))
+                .forEach(run -> runs.add(run.folder()));
+        timeline.lastByClock().ifPresent(last -> last.runs().forEach(this::keepTheOneBefore));
+    }
+
+    private void keepTheOneBefore(Run latest) {
+        backup.runs().stream()
+                .filter(run -> run.shard() == latest.shard()
+                        && run.serial().compareTo(latest.serial()) < 0
+                        && run.intactEnd() >= 0)
+                .reduce((earlier, later) -> later)
+                .ifPresent(run -> runs.add(run.folder()));
+    }
+
+    /** The moment with the most keys before a loss of most of them, of those that nobody has released. */
+    static Optional<Timeline.Stretch> pinned(Timeline timeline) {
+        return timeline.named().stream()
+                .filter(one ->
+                        one.file().incident() != null && one.file().incident().lostMost())
+                .filter(one -> Files.notExists(released(one.file())))
+                .reduce((earlier, later) ->
+                        later.last().keys() >= earlier.last().keys() ? later : earlier);
+    }
+
+    private static Path released(MomentFile file) {
+        return file.path().resolveSibling(file.path().getFileName() + RELEASED);
+    }
 
     /**
-     * Never deletes the latest sound moment, and nothing while there is none.
+     * Lets the moment before a loss expire as any other. A backup may be running.
+     *
+     * @throws OperatorNeededException if there is no such moment
+     */
+    public static void release(BackupFolder backup, String name) throws IOException {
+        List<MomentFile> files = backup.files().named.stream()
+                .filter(file -> file.name().equals(name) && file.incident() != null)
+                .toList();
+        if (files.isEmpty()) {
+            throw new OperatorNeededException("The backup in " + backup.folder() + " has no moment '" + name
+                    + "' before a loss of keys. "
+                    + pinned(backup.timeline())
+                            .map(one -> "The pinned one is " + one.file().name())
+                            .orElse("No moment is pinned"));
+        }
+        for (MomentFile file : files) {
+            PrivateFiles.replace(released(file), "");
+        }
+    }
+
+    /**
+     * Writes into the head of the folder what must be there.
+     *
+     * @param horizon moments before it expire
+     * @param open the files of moments from this one on may grow
+     */
+    public static void list(Archive archive, BackupFolder backup, Instant horizon, Serial open) throws IOException {
+        Retention soon = new Retention(backup, horizon.plus(UNLISTED_BEFORE));
+        Set<Path> sound =
+                backup.timeline().named().stream().map(one -> one.file().path()).collect(Collectors.toSet());
+        Map<String, FolderHead.Listed> listed = new HashMap<>();
+        for (MomentFile file : soon.moments) {
+            if (file.name().isEmpty() ? file.serial().compareTo(open) < 0 : sound.contains(file.path())) {
+                listed.put(
+                        backup.folder().relativize(file.path()).toString(),
+                        new FolderHead.Listed(
+                                file.size(), file.first().time(), file.last().time()));
+            }
+        }
+        for (Run run : backup.runs()) {
+            if (soon.runs.contains(run.folder())) {
+                RunIndex index = run.index();
+                listed.put(
+                        backup.folder().relativize(index.handedAs()).toString(),
+                        new FolderHead.Listed(0, index.begun(), index.begun()));
+            }
+        }
+        // Damage stays known until its moments would have expired, and the backup has newer snapshots.
+        Instant renewed = backup.timeline().lastByClock().stream()
+                .flatMap(last -> last.runs().stream())
+                .map(run -> run.index().begun())
+                .min(Comparator.naturalOrder())
+                .orElse(Instant.EPOCH);
+        backup.files().unmet.forEach((path, entry) -> {
+            if (!entry.last().isBefore(horizon) || !entry.last().isBefore(renewed)) {
+                listed.put(path, entry);
+            }
+        });
+        archive.list(listed);
+    }
+
+    /**
+     * Deletes the moments that it does not keep, and the runs that no other moment needs.
      *
      * @param written the runs that are being written
      * @return the runs that it has deleted
      */
     public static List<Path> apply(BackupFolder backup, Instant horizon, Set<Path> written) throws IOException {
-        Timeline.Stretch latest = backup.timeline().latest().orElse(null);
-        if (latest == null) {
-            return List.of();
-        }
-        List<Timeline.Stretch> kept = backup.timeline()
-                .all()
-                .filter(one -> one.equals(latest) || !one.last().time().isBefore(horizon))
+        Retention kept = new Retention(backup, horizon);
+        Set<Path> keptMoments = kept.moments.stream().map(MomentFile::path).collect(Collectors.toSet());
+        List<MomentFile> moments = backup.momentFiles().stream()
+                .filter(file -> !keptMoments.contains(file.path()))
                 .toList();
-        // The moments go first, so that none is ever without its runs. The last file may be being written.
-        Path lastFile = backup.lastMomentFile();
-        for (MomentFile file : backup.momentFiles()) {
-            if (file.last().time().isBefore(horizon)
-                    && !file.equals(latest.file())
-                    && !file.path().equals(lastFile)) {
-                Files.deleteIfExists(file.path());
-            }
+        List<Path> runs = backup.runs().stream()
+                .map(Run::folder)
+                .filter(run -> !kept.runs.contains(run) && !written.contains(run))
+                .distinct()
+                .toList();
+        if (!moments.isEmpty() || !runs.isEmpty()) {
+            backup.force();
         }
-        List<Path> deleted = new ArrayList<>();
-        for (Run run : backup.runs()) {
-            // A run that no moment needs may still hold the last writes before a failure.
-            if (!written.contains(run.folder())
-                    && Files.getLastModifiedTime(run.folder().resolve(RunRecord.FILE))
-                            .toInstant()
-                            .isBefore(horizon)
-                    && kept.stream().noneMatch(one -> one.runs().contains(run))) {
-                PrivateFiles.rename(run.folder(), PrivateFiles.draft(run.folder()));
-                PrivateFiles.delete(PrivateFiles.draft(run.folder()));
-                deleted.add(run.folder());
-            }
+        // The moments go first, so that none is ever without its runs.
+        for (MomentFile file : moments) {
+            Files.deleteIfExists(file.path());
+            Files.deleteIfExists(released(file));
         }
-        return deleted;
+        for (Path run : runs) {
+            PrivateFiles.rename(run, PrivateFiles.draft(run));
+            PrivateFiles.delete(PrivateFiles.draft(run));
+        }
+        return runs;
     }
 }

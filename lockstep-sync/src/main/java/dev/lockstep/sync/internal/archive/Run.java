@@ -2,113 +2,137 @@ package dev.lockstep.sync.internal.archive;
 
 import dev.lockstep.sync.internal.file.ServerFiles;
 import dev.lockstep.topology.Position;
-import dev.lockstep.topology.SlotRange;
 import java.io.IOException;
 import java.nio.file.Files;
-import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
+import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
+import java.util.function.Consumer;
+import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
 /** One snapshot of a shard and the stream behind it without a gap, as it was on the disk when it was read. Immutable. */
 public final class Run {
-
     static final String SHARD = "shard-";
     static final String PREFIX = "run-";
 
     private final int shard;
-    private final Path folder;
-    private final RunRecord record;
-    private final List<RunFile> files;
-    /** Up to which offset the files should hold the stream. */
-    private final long end;
-    /** Up to which offset they do, as far as their sizes tell. */
+    private final Serial serial;
+    private final RunIndex index;
+    private final boolean isNewest;
+    /** Those of the index, but a copy of a running backup may end earlier, with one that was still open. */
+    private final List<RunFile> files = new ArrayList<>();
+    /** Up to where the files should hold the stream. */
+    private final Mark end;
+    /** Up to which offset they do, as far as their sizes tell; -1 without the snapshot. */
     private final long intactEnd;
 
     private final @Nullable String damage;
 
-    private Run(int shard, Path folder, RunRecord record, List<RunFile> files) throws IOException {
+    /** @param isNewest whether no later process has continued the run */
+    Run(int shard, Serial serial, RunIndex index, boolean isNewest) throws IOException {
         this.shard = shard;
-        this.folder = folder;
-        this.record = record;
-        this.files = List.copyOf(files);
-        this.end = listedEnd(record.end(), files);
-        long intact = end;
+        this.serial = serial;
+        this.index = index;
+        this.isNewest = isNewest;
         String found = null;
-        for (RunFile file : files) {
-            found = file.isClosed() ? damage(file) : null;
-            if (found != null) {
-                intact = file.number() == 0 ? -1 : Math.min(end, file.start());
+        long intact = Long.MAX_VALUE;
+        for (RunFile file : index.files()) {
+            String wrong = file.isClosed() && found == null ? file.damage() : null;
+            if (wrong != null && wasCopiedEarly(file)) {
+                files.add(file.reopened());
                 break;
             }
-        }
-        this.intactEnd = intact;
-        this.damage = found;
-    }
-
-    /** @throws IllegalArgumentException if its record or its manifest is damaged */
-    static Run read(int shard, Path folder) throws IOException {
-        // The writer lists a file before the record names it. So in this order the manifest is never the older one.
-        RunRecord record = RunRecord.read(folder);
-        return new Run(shard, folder, record, RunFile.read(folder));
-    }
-
-    /** A copy of a running backup may lack the open increment, or its end. It then ends with the last closed file. */
-    private static long listedEnd(RunRecord.End told, List<RunFile> files) throws IOException {
-        if (told.increment() < files.size()) {
-            RunFile last = files.get(told.increment());
-            if (last.isClosed() || size(last.plain()) >= told.bytes()) {
-                return told.offset();
+            files.add(file);
+            if (wrong != null) {
+                found = wrong;
+                intact = file.number() == 0 ? -1 : file.start();
             }
         }
-        RunFile last = files.get(files.size() - 1);
-        return Math.min(told.offset(), last.isClosed() ? last.end() : last.start());
+        this.damage = found;
+        this.end = last().isClosed() ? last().closedAt() : endOfOpen();
+        this.intactEnd = Math.min(intact, end.offset());
     }
 
-    private static @Nullable String damage(RunFile file) throws IOException {
-        long size = size(file.plain());
-        if (size < 0) {
-            return size(PrivateFiles.packed(file.plain())) < 0 ? file.plain() + " is missing" : null;
-        }
-        return size == file.size() ? null : file.plain() + " has " + size + " bytes instead of " + file.size();
+    private boolean wasCopiedEarly(RunFile file) throws IOException {
+        return file.hasMarks()
+                && Files.notExists(PrivateFiles.packed(file.plain()))
+                && PrivateFiles.wasCopiedEarly(
+                        file.plain(),
+                        index.files().get(file.number() - 1).closedAt().time(),
+                        file.closedAt().time());
     }
 
-    private static long size(Path file) throws IOException {
-        try {
-            return Files.size(file);
-        } catch (NoSuchFileException e) {
-            return -1;
+    private RunFile last() {
+        return files.get(files.size() - 1);
+    }
+
+    /** A copy of a running backup may lack the open increment, or its end. */
+    private Mark endOfOpen() throws IOException {
+        RunFile open = last();
+        long size = PrivateFiles.size(open.plain());
+        Mark told = index.told();
+        Mark found = null;
+        if (open.hasMarks()) {
+            found = Mark.last(open.plain());
+        } else if (told != null && told.bytes() <= size) {
+            found = told;
+        } else if (size > 0) {
+            found = IncrementScan.upTo(open, size, Long.MAX_VALUE).end();
         }
+        Mark before = files.get(open.number() - 1).closedAt();
+        return found != null
+                ? found
+                : new Mark(before.offset(), open.hasMarks() ? before.database() : -1, before.time(), 0);
     }
 
     public Path folder() {
-        return folder;
-    }
-
-    /** The closed files that are there with their sizes, also those after a damaged one. */
-    List<RunFile> wholeFiles() throws IOException {
-        List<RunFile> whole = new ArrayList<>();
-        for (RunFile file : files) {
-            if (file.isClosed() && damage(file) == null) {
-                whole.add(file);
-            }
-        }
-        return whole;
+        return index.run();
     }
 
     public int shard() {
         return shard;
     }
 
-    RunRecord record() {
-        return record;
+    Serial serial() {
+        return serial;
+    }
+
+    RunIndex index() {
+        return index;
     }
 
     /** The offset of its snapshot. */
     long start() {
         return files.get(0).start();
+    }
+
+    Mark end() {
+        return end;
+    }
+
+    long intactEnd() {
+        return intactEnd;
+    }
+
+    /** When the backup last wrote to it. */
+    Instant writtenAt() {
+        Mark told = index.told();
+        return told == null ? end.time() : told.time();
+    }
+
+    /** The closed files that are there with their sizes, also those after a damaged one. */
+    List<RunFile> wholeFiles() throws IOException {
+        List<RunFile> whole = new ArrayList<>();
+        for (RunFile file : files) {
+            if (file.isClosed() && (damage == null || file.damage() == null)) {
+                whole.add(file);
+            }
+        }
+        return whole;
     }
 
     /** The first closed file that is missing or has another size; null if there is none. */
@@ -117,48 +141,105 @@ public final class Run {
         return damage;
     }
 
-    /** Whether all that its record names is there, and it ends in one of these histories. */
+    /** Whether its index names writes that the copy of a running backup has not got. */
+    boolean wasCopiedEarly() {
+        return !files.equals(index.files());
+    }
+
+    /** Whether all that its index names is there, and it ends in one of these histories. */
     public boolean canContinue(Set<String> histories) {
-        RunFile last = files.get(files.size() - 1);
-        return damage == null
-                && end == record.end().offset()
-                && histories.contains(record.history())
-                && (last.isClosed() || Files.exists(last.plain()));
+        boolean knowsDatabase = end.database() >= 0 && (index.told() != null || !index.isOfFormat1());
+        return isNewest && damage == null && !wasCopiedEarly() && knowsDatabase && histories.contains(index.history());
     }
 
     /** Whether it would hold a position if no file were damaged. */
     boolean lists(Position position) {
-        return position.offset() <= end && record.passes(position);
+        return position.offset() <= end.offset() && index.passes(position);
     }
 
     boolean holds(Position position) {
-        return position.offset() <= intactEnd && record.passes(position);
+        return position.offset() <= intactEnd && index.passes(position);
     }
 
-    /** The files up to an offset that it {@link #holds}. Reads one increment at most. */
-    Cut.Shard upTo(long offset, List<SlotRange> slots) throws IOException {
+    /** Whether it holds a position without its open increment. */
+    boolean holdsClosed(Position position) {
+        return holds(position) && (last().isClosed() || position.offset() <= last().start());
+    }
+
+    /** The unpacked size of the files that an offset needs. */
+    long bytesUpTo(long offset) {
+        return needed(offset).stream().mapToLong(this::written).sum();
+    }
+
+    private List<RunFile> needed(long offset) {
+        return files.stream()
+                .filter(file -> file.number() == 0 || file.start() < offset)
+                .toList();
+    }
+
+    private long written(RunFile file) {
+        return (file.isClosed() ? file.closedAt() : end).bytes();
+    }
+
+    /**
+     * The files up to an offset that it {@link #holds}. Reads one increment at most.
+     *
+     * @param damaged learns of damage in that one, before which the files then end
+     */
+    List<ServerFiles.Part> upTo(long offset, Consumer<String> damaged) throws IOException {
         List<ServerFiles.Part> parts = new ArrayList<>();
-        for (RunFile file : files) {
-            if (file.number() == 0 || file.start() < offset) {
-                long written = file.isClosed() ? file.size() : record.end().bytes();
-                parts.add(part(
-                        file,
-                        offset >= (file.isClosed() ? file.end() : end)
-                                ? written
-                                : IncrementScan.bytesUpTo(file, written, offset)));
+        for (RunFile file : needed(offset)) {
+            long length = ServerFiles.Part.WHOLE;
+            if (!file.isClosed() || offset < file.closedAt().offset()) {
+                IncrementScan.Result scan = IncrementScan.upTo(file, written(file), offset);
+                Optional.ofNullable(scan.damage()).ifPresent(damaged);
+                length = scan.bytes();
             }
+            // Marks vouch for the beginning of a file, so damage after the offset does no harm.
+            boolean needsSum = file.isClosed() && (length == ServerFiles.Part.WHOLE || !file.hasMarks());
+            parts.add(new ServerFiles.Part(file.plain(), length, needsSum ? file.sha256() : null));
         }
-        return new Cut.Shard(SHARD + shard, new ServerFiles(folder, parts, SlotRange.toSet(slots)), slots);
+        return parts;
     }
 
-    /** All its files before the first one that is missing or has another size. */
-    ServerFiles intactFiles() throws IOException {
-        return intactEnd < 0
-                ? new ServerFiles(folder, List.of(), null)
-                : upTo(intactEnd, List.of(SlotRange.ALL)).files();
+    /** Why a plain server would not load what the index lists; null if it would, or the run is being written. */
+    @Nullable
+    String wrongManifest() throws IOException {
+        Path manifest = RunFile.manifest(folder());
+        if (!isNewest || !last().isClosed() || index.isOfFormat1()) {
+            return null;
+        }
+        long size = PrivateFiles.size(manifest);
+        return size >= 0
+                        && size <= CheckedText.MOST_BYTES
+                        && CheckedText.lines(manifest)
+                                .equals(index.manifest().lines().toList())
+                ? null
+                : manifest
+                        + " is missing, or does not list the files of its run. Only a plain server needs it; restore --into writes a new one";
     }
 
-    private static ServerFiles.Part part(RunFile file, long length) {
-        return new ServerFiles.Part(file.plain(), length, file.isClosed() ? file.sha256() : null);
+    /** When the backup wrote the last closed file that ends at an offset or before it, or else its end. */
+    Instant writtenAt(long offset) {
+        return offset >= end.offset()
+                ? writtenAt()
+                : lastClosed(mark -> mark.offset() <= offset).time();
+    }
+
+    /** The last end of a closed file that meets a condition, or else that of the snapshot. */
+    Mark lastClosed(Predicate<Mark> wanted) {
+        return files.stream()
+                .filter(file ->
+                        file.number() == 0 || (file.isClosed() && file.hasMarks() && wanted.test(file.closedAt())))
+                .reduce((earlier, later) -> later)
+                .orElseThrow()
+                .closedAt();
+    }
+
+    /** Puts the open increment on the disk, which its writer does a little after a reader can see a mark. */
+    void force() throws IOException {
+        if (!last().isClosed() && end.bytes() > 0) {
+            PrivateFiles.force(last().plain());
+        }
     }
 }

@@ -8,10 +8,13 @@ import dev.lockstep.sync.internal.spool.StreamStart;
 import dev.lockstep.topology.Position;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
+import java.io.EOFException;
 import java.io.IOException;
+import java.io.InputStream;
 import java.nio.ByteBuffer;
 import java.nio.channels.FileChannel;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardOpenOption;
 import java.security.MessageDigest;
@@ -21,56 +24,105 @@ import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.function.IntFunction;
+import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
 
 /** Appends the stream of a shard to a run. After a failure it must be dropped; {@link #resume} goes on. Confined to one thread. */
 public final class RunWriter implements AutoCloseable {
-    /* The record says how much of the open increment counts, and is replaced only after those bytes are on the disk. */
+    /* A mark says how much of the open increment counts, and is written only after those bytes are on the disk. */
 
     private static final int CHUNK = 256 << 10;
     private static final long MOST_BYTES = 64 << 20;
-    private static final Duration LONGEST = Duration.ofHours(1);
     private static final CommandWords MULTI = CommandWords.of("MULTI");
     private static final CommandWords EXEC = CommandWords.of("EXEC");
 
     private final Path folder;
+    private final Serial session;
+    private final Instant begun;
     private final List<RunFile> files;
     private final List<Position> lineage;
     private final ByteBuf waiting = Unpooled.buffer(CHUNK);
     private final ByteBuf unit = Unpooled.buffer();
     private final MessageDigest sum = DataFile.newSha256();
-    private RunRecord record;
+    private final CRC32C crc = new CRC32C();
+    private int savedHistories;
+    private Mark saved;
     private FileChannel out;
-    private Instant openedAt;
     private long bytes;
     private long offset;
     private int database;
+
     /** What a reader of the open increment knows at its end; -1 if it must be told. */
     private long offsetInFile = -1;
 
     private int databaseInFile = -1;
 
-    private RunWriter(Path folder, RunRecord record, List<RunFile> files, Instant now) throws IOException {
-        this.folder = folder;
-        this.record = record;
-        this.files = new ArrayList<>(files);
-        this.lineage = new ArrayList<>(record.lineage());
-        this.offset = record.end().offset();
-        this.database = record.end().database();
-        this.openedAt = now;
-        this.out = last().isClosed() ? nextIncrement() : reopen();
+    private RunWriter(Run run, Serial session) throws IOException {
+        RunIndex index = run.index();
+        this.folder = run.folder();
+        this.session = session;
+        this.begun = index.begun();
+        this.files = new ArrayList<>(index.files());
+        RunFile former = last();
+        if (!former.isClosed()) {
+            files.remove(former.number());
+            adopt(former, run.end());
+        }
+        this.saved = last().closedAt();
+        this.offset = saved.offset();
+        this.database = saved.database();
+        this.lineage = new ArrayList<>(index.lineage());
+        lineage.removeIf(from -> from.offset() > offset);
+        this.out = nextIncrement();
+        if (!index.path().equals(indexPath())) {
+            Files.deleteIfExists(index.path());
+        }
+        if (files.stream().noneMatch(file -> file.plain().equals(former.plain()))) {
+            Files.deleteIfExists(former.plain());
+        }
+    }
+
+    /**
+     * Closes the increment that a failure has left open, as far as it is sound. That of another process gets a new name: this may be
+     * an old copy of the folder, and the whole increment may have been uploaded since.
+     */
+    private void adopt(RunFile former, Mark listed) throws IOException {
+        Mark end = former.hasMarks() && listed.bytes() > 0
+                ? IncrementScan.upTo(former, listed.bytes(), Long.MAX_VALUE).end()
+                : listed;
+        if (end == null || end.offset() == former.start()) {
+            return;
+        }
+        RunFile own = RunFile.open(folder, former.number(), former.start(), session);
+        Path draft = PrivateFiles.draft(own.plain());
+        try (FileChannel to = PrivateFiles.create(draft);
+                InputStream from = Files.newInputStream(former.plain())) {
+            while (bytes < end.bytes()) {
+                byte[] chunk = from.readNBytes((int) Math.min(CHUNK, end.bytes() - bytes));
+                if (chunk.length == 0) {
+                    throw new EOFException(former.plain() + " has become shorter");
+                }
+                put(to, ByteBuffer.wrap(chunk));
+            }
+            Mark closing = mark(to, end.offset(), end.database(), end.time());
+            PrivateFiles.rename(draft, own.plain());
+            files.add(own.closed(closing, HexFormat.of().formatHex(sum.digest())));
+        } finally {
+            Files.deleteIfExists(draft);
+        }
     }
 
     /**
      * Makes a run from a snapshot, which may still be arriving. The folder gets its name only when the snapshot is whole.
      *
+     * @param session as {@link Archive#session}
      * @param start the position of the snapshot, and the database that its stream has selected
      */
-    public static RunWriter begin(Path folder, SnapshotBytes snapshot, StreamStart start, Instant now)
+    public static RunWriter begin(Path folder, Serial session, SnapshotBytes snapshot, StreamStart start, Instant now)
             throws IOException, InterruptedException {
         Path draft = PrivateFiles.draft(folder);
         try {
-            PrivateFiles.folder(draft.resolve(RunFile.FOLDER));
+            PrivateFiles.folder(PrivateFiles.folder(draft).resolve(RunFile.FOLDER));
             RunFile base = RunFile.open(draft, 0, start.offset());
             MessageDigest hash = DataFile.newSha256();
             long size = 0;
@@ -82,49 +134,45 @@ public final class RunWriter implements AutoCloseable {
                 }
                 to.force(true);
             }
-            RunFile.write(
-                    draft,
-                    List.of(base.closed(start.offset(), size, HexFormat.of().formatHex(hash.digest()))));
-            new RunRecord(
+            Mark end = new Mark(start.offset(), start.database(), now, size);
+            new RunIndex(
+                            draft.resolve(RunIndex.PREFIX + session),
                             now,
                             List.of(new Position(start.history(), start.offset())),
-                            new RunRecord.End(start.offset(), start.database(), 0, 0))
-                    .write(draft);
+                            List.of(base.closed(end, HexFormat.of().formatHex(hash.digest()))),
+                            null)
+                    .write();
             PrivateFiles.rename(draft, folder);
         } finally {
             PrivateFiles.delete(draft);
         }
-        return resume(folder, now);
+        return resume(folder, session);
     }
 
-    /** Goes on where the record of a run ends. */
-    public static RunWriter resume(Path folder, Instant now) throws IOException {
-        return new RunWriter(folder, RunRecord.read(folder), RunFile.read(folder), now);
+    /** Goes on where a run ends, in a new increment. */
+    public static RunWriter resume(Path folder, Serial session) throws IOException {
+        List<Path> indexes = RunIndex.of(folder);
+        return new RunWriter(new Run(0, session, RunIndex.read(indexes.get(indexes.size() - 1)), true), session);
     }
 
     private RunFile last() {
         return files.get(files.size() - 1);
     }
 
-    private FileChannel reopen() throws IOException {
-        bytes = record.end().increment() == last().number() ? record.end().bytes() : 0;
-        FileChannel file = FileChannel.open(last().plain(), StandardOpenOption.READ, StandardOpenOption.WRITE);
-        try {
-            file.truncate(bytes);
-            for (ByteBuffer chunk = ByteBuffer.allocate(CHUNK); file.read(chunk.clear()) >= 0; ) {
-                sum.update(chunk.flip());
-            }
-            return file;
-        } catch (IOException e) {
-            file.close();
-            throw e;
-        }
+    private Path indexPath() {
+        return folder.resolve(RunIndex.PREFIX + session);
+    }
+
+    private void writeIndex() throws IOException {
+        new RunIndex(indexPath(), begun, lineage, files, null).write();
+        savedHistories = lineage.size();
     }
 
     private FileChannel nextIncrement() throws IOException {
-        files.add(RunFile.open(folder, files.size(), offset));
+        files.add(RunFile.open(folder, files.size(), offset, session));
         PrivateFiles.create(last().plain()).close();
-        RunFile.write(folder, files);
+        writeIndex();
+        crc.reset();
         bytes = 0;
         offsetInFile = offset;
         databaseInFile = -1;
@@ -179,9 +227,7 @@ public final class RunWriter implements AutoCloseable {
     }
 
     private void write() throws IOException {
-        PrivateFiles.write(out, waiting.nioBuffer());
-        sum.update(waiting.nioBuffer());
-        bytes += waiting.readableBytes();
+        put(out, waiting.nioBuffer());
         waiting.clear();
         if (waiting.capacity() > 4 * CHUNK) { // a large value is over
             waiting.capacity(CHUNK);
@@ -189,44 +235,62 @@ public final class RunWriter implements AutoCloseable {
         }
     }
 
-    /** Puts all on the disk, and begins the next increment if this one is large or old. */
-    public void commit(Instant now) throws IOException {
-        save();
-        if (bytes >= MOST_BYTES || (bytes > 0 && now.isAfter(openedAt.plus(LONGEST)))) {
+    private void put(FileChannel to, ByteBuffer piece) throws IOException {
+        PrivateFiles.write(to, piece.duplicate());
+        sum.update(piece.duplicate());
+        crc.update(piece.duplicate());
+        bytes += piece.remaining();
+    }
+
+    private Mark mark(FileChannel to, long at, int selected, Instant now) throws IOException {
+        put(to, StandardCharsets.US_ASCII.encode(Mark.line(at, selected, now, bytes, crc.getValue())));
+        to.force(false);
+        return new Mark(at, selected, now, bytes);
+    }
+
+    /** Puts all on the disk, and begins the next increment if this one is large, or is to be closed. */
+    public void commit(Instant now, boolean closes) throws IOException {
+        save(now);
+        if (bytes >= MOST_BYTES || (bytes > 0 && closes)) {
             closeIncrement();
             out = nextIncrement();
-            openedAt = now;
         }
     }
 
-    private void save() throws IOException {
+    private void save(Instant now) throws IOException {
         write();
-        RunRecord next =
-                new RunRecord(record.begun(), lineage, new RunRecord.End(offset, database, last().number(), bytes));
-        if (!next.equals(record)) {
+        if (lineage.size() != savedHistories) {
+            writeIndex();
+        }
+        if (offset != saved.offset()) {
             out.force(false);
-            next.write(folder);
-            record = next;
+            saved = mark(out, offset, database, now);
         }
     }
 
     private void closeIncrement() throws IOException {
         out.close();
-        files.set(files.size() - 1, last().closed(offset, bytes, HexFormat.of().formatHex(sum.digest())));
+        files.set(files.size() - 1, last().closed(saved, HexFormat.of().formatHex(sum.digest())));
     }
 
-    /** Puts all on the disk, and gives the last increment its checksum. */
-    public void finish() throws IOException {
-        save();
-        closeIncrement();
-        RunFile.write(folder, files);
+    /** Puts all on the disk, and closes the last increment. */
+    public void finish(Instant now) throws IOException {
+        save(now);
+        if (bytes > 0) {
+            closeIncrement();
+            writeIndex();
+        } else {
+            Path empty = files.remove(files.size() - 1).plain();
+            writeIndex();
+            Files.deleteIfExists(empty);
+        }
     }
 
-    /** Whether a new snapshot is due: this one is old, or a restore would spend most of its time on the increments. */
+    /** Whether a new snapshot is due: this one is old or from the future, or a restore would spend most of its time on the increments. */
     public boolean isDue(Duration every, Instant now) {
         long stream = offset - files.get(0).start();
-        return now.isAfter(record.begun().plus(every))
-                || stream > Math.max(1L << 30, 3 * files.get(0).size());
+        return Duration.between(begun, now).abs().compareTo(every) > 0
+                || stream > Math.max(1L << 30, 3 * files.get(0).closedAt().bytes());
     }
 
     @Override

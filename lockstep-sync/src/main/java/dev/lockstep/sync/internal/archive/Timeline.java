@@ -10,6 +10,7 @@ import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
 import java.util.function.BiPredicate;
+import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -31,16 +32,25 @@ final class Timeline {
             Moment first,
             Moment last,
             List<Run> runs,
-            @Nullable String gap) {}
+            @Nullable String gap) {
+
+        /** Reads all its moments, with their true slots. They end before any damage in the file. */
+        List<Moment> moments() throws IOException {
+            return file.all().moments().stream()
+                    .filter(one ->
+                            !one.time().isBefore(first.time()) && !one.time().isAfter(last.time()))
+                    .toList();
+        }
+    }
 
     private final List<Run> runs;
     private final BiPredicate<Run, Position> holds;
     private final List<Stretch> stretches = new ArrayList<>();
-    private final List<Stretch> exact = new ArrayList<>();
+    private final List<Stretch> named = new ArrayList<>();
     private final List<String> damage = new ArrayList<>();
     private @Nullable String missing;
 
-    Timeline(List<Run> runs, BiPredicate<Run, Position> holds, List<MomentFile> byClock, List<MomentFile> named)
+    Timeline(List<Run> runs, BiPredicate<Run, Position> holds, List<MomentFile> byClock, List<MomentFile> byName)
             throws IOException {
         this.runs = runs;
         this.holds = holds;
@@ -49,18 +59,15 @@ final class Timeline {
                 add(file);
             } catch (NoSuchFileException e) {
                 missing = NO_DATA; // a running backup has just deleted it
-            } catch (IllegalArgumentException e) {
-                missing = file.path() + " is damaged: " + e.getMessage();
-                damage.add(missing);
             }
         }
-        for (MomentFile file : named) {
+        for (MomentFile file : byName) {
             List<Run> needed = runsOf(file.first());
             if (!needed.isEmpty()) {
-                exact.add(new Stretch(file, file.first(), file.first(), needed, null));
+                named.add(new Stretch(file, file.first(), file.first(), needed, null));
             }
         }
-        exact.sort(Comparator.comparing(one -> one.first().time()));
+        named.sort(Comparator.comparing(one -> one.first().time()));
     }
 
     private void add(MomentFile file) throws IOException {
@@ -71,7 +78,9 @@ final class Timeline {
             return;
         }
         List<Run> before = List.of();
-        for (Moment moment : file.all()) {
+        MomentFile.Content content = file.all();
+        Optional.ofNullable(content.damage()).ifPresent(damage::add);
+        for (Moment moment : content.moments()) {
             needed = runsOf(moment);
             if (needed.isEmpty()) {
                 missing = missing == null ? NO_DATA : missing;
@@ -119,22 +128,47 @@ final class Timeline {
         return stretches;
     }
 
-    /** The sound exact moments, oldest first. */
-    List<Stretch> exact() {
-        return exact;
+    /** The sound moments that have names, oldest first. */
+    List<Stretch> named() {
+        return named;
     }
 
-    Stream<Stretch> all() {
-        return Stream.concat(stretches.stream(), exact.stream());
+    /** Those for which the primaries were asked. The moment before an incident is known only by its name. */
+    Stream<Stretch> asked() {
+        return Stream.concat(stretches.stream(), exact());
+    }
+
+    Stream<Stretch> exact() {
+        return named.stream().filter(one -> one.file.incident() == null);
+    }
+
+    Optional<Stretch> lastByClock() {
+        return stretches.isEmpty() ? Optional.empty() : Optional.of(stretches.get(stretches.size() - 1));
     }
 
     /** The stretch that ends with the latest sound moment. The order counts, since the clock may have been set back. */
     Optional<Stretch> latest() {
-        Optional<Stretch> last =
-                stretches.isEmpty() ? Optional.empty() : Optional.of(stretches.get(stretches.size() - 1));
-        Instant bound = last.map(one -> one.last.time().plus(LONGEST_STEP)).orElse(Instant.MAX);
-        return Stream.concat(exact.stream().filter(one -> one.last.time().isBefore(bound)), last.stream())
+        Optional<Stretch> last = lastByClock();
+        return Stream.concat(
+                        exact().filter(one -> last.isEmpty() || isJustAfter(one.last, last.get().last)), last.stream())
                 .max(Comparator.comparing(one -> one.last.time()));
+    }
+
+    private static boolean isJustAfter(Moment later, Moment earlier) {
+        return later.time().isBefore(earlier.time().plus(LONGEST_STEP))
+                && later.histories().equals(earlier.histories())
+                && IntStream.range(0, later.shards().size())
+                        .allMatch(i -> later.positions().get(i).offset()
+                                >= earlier.positions().get(i).offset());
+    }
+
+    /** How many unpacked bytes a sound moment needs. */
+    long bytesOf(Moment moment) {
+        List<Run> needed = runsOf(moment);
+        return IntStream.range(0, needed.size())
+                .mapToLong(
+                        i -> needed.get(i).bytesUpTo(moment.positions().get(i).offset()))
+                .sum();
     }
 
     List<String> damage() {

@@ -2,18 +2,16 @@ package dev.lockstep.sync.internal.backup;
 
 import dev.lockstep.sync.internal.archive.Moment;
 import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.key.SlotSets;
+import dev.lockstep.sync.internal.server.CommandStats;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerProbe;
-import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.Shard;
-import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.TopologyWatcher;
 import io.netty.channel.EventLoopGroup;
 import java.time.Clock;
@@ -21,18 +19,20 @@ import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
-import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
+import java.util.regex.Pattern;
 
 /** Asks all primaries of a source at once for their positions and slots. Confined to one thread. */
 public final class MomentSource implements AutoCloseable {
 
     private static final Duration PATIENCE = Duration.ofSeconds(2);
-    private static final CommandWords INFO = CommandWords.of("INFO", "replication");
+    private static final CommandWords INFO = CommandWords.of("INFO");
+    private static final Pattern KEYS = Pattern.compile("(?m)^db\\d+:keys=(\\d{1,12})");
     private static final CommandWords EXEC = CommandWords.of("EXEC");
+    private static final int ATTEMPTS_IN_A_MOVE = 3;
     private static final List<Integer> PAUSES_MILLIS = List.of(25, 100, 400);
     /** A server's clock is a little behind while it works. */
     private static final int MARGIN_MILLIS = 5;
@@ -57,7 +57,7 @@ public final class MomentSource implements AutoCloseable {
     /**
      * Waits until just before the next full second, and asks then.
      *
-     * @throws RetryLaterException if a primary does not answer, or slots are moving
+     * @throws RetryLaterException if a primary does not answer, or keys move to and fro
      */
     public Moment nextByClock() throws RetryLaterException, InterruptedException {
         Thread.sleep(schedule.millisToWait(clock.millis()));
@@ -84,31 +84,50 @@ public final class MomentSource implements AutoCloseable {
 
     private Moment ask(int pauseMillis) throws RetryLaterException, InterruptedException {
         List<Replies> primaries = primaries();
+        Instant began = clock.instant();
+        for (int attempt = 0; attempt < (pauseMillis > 0 ? 1 : ATTEMPTS_IN_A_MOVE); attempt++) {
+            List<PrimaryAnswer> answers = round(primaries, pauseMillis);
+            if (pauseMillis == 0 && !PrimaryAnswer.areAtRest(answers)) { // no key moves within a pause
+                answers = PrimaryAnswer.withoutLoss(answers, round(primaries, 0));
+            }
+            Instant time = clock.instant();
+            took = Duration.between(began, time);
+            Moment moment = answers == null ? null : PrimaryAnswer.moment(time.truncatedTo(ChronoUnit.MILLIS), answers);
+            if (moment != null) {
+                return moment;
+            }
+        }
+        throw new RetryLaterException("slots were moving");
+    }
+
+    private List<PrimaryAnswer> round(List<Replies> primaries, int pauseMillis)
+            throws RetryLaterException, InterruptedException {
         CommandWords pause = CommandWords.of("CLIENT", "PAUSE", Integer.toString(pauseMillis), "WRITE");
         List<CompletableFuture<Reply>> paused = new ArrayList<>();
         List<CompletableFuture<Reply>> asked = new ArrayList<>();
-        Instant began = clock.instant();
         for (Replies node : primaries) {
             if (pauseMillis > 0) {
                 paused.add(node.send(pause));
             }
             asked.add(question(node));
         }
-        List<Reply> answers = new ArrayList<>();
+        List<Reply> replies = new ArrayList<>();
         try {
             for (int i = 0; i < primaries.size(); i++) {
                 if (pauseMillis > 0) {
                     primaries.get(i).await(paused.get(i), pause);
                 }
-                answers.add(primaries.get(i).await(asked.get(i), sharded ? EXEC : INFO));
+                replies.add(primaries.get(i).await(asked.get(i), sharded ? EXEC : INFO));
             }
         } catch (RetryLaterException e) {
             close();
             throw e;
         }
-        Instant time = clock.instant();
-        took = Duration.between(began, time);
-        return moment(time.truncatedTo(ChronoUnit.MILLIS), answers);
+        List<PrimaryAnswer> answers = new ArrayList<>();
+        for (Reply reply : replies) {
+            answers.add(answer(sharded ? Replies.elements(reply) : List.of(reply)));
+        }
+        return answers;
     }
 
     private CompletableFuture<Reply> question(Replies node) {
@@ -118,45 +137,36 @@ public final class MomentSource implements AutoCloseable {
         node.send(CommandWords.of("MULTI"));
         node.send(INFO);
         node.send(CommandWords.of("CLUSTER", "NODES"));
+        node.send(CommandWords.of("INFO", "commandstats"));
         return node.send(EXEC);
     }
 
-    private Moment moment(Instant time, List<Reply> answers) throws RetryLaterException {
-        List<Position> positions = new ArrayList<>();
-        List<String> slots = new ArrayList<>();
-        BitSet owned = new BitSet();
-        BitSet known = new BitSet();
-        boolean moving = false;
-        for (Reply answer : answers) {
-            Position position =
-                    Replies.ofPrimary(sharded ? Replies.elements(answer).get(0) : answer);
-            if (position == null) {
-                throw new RetryLaterException("a shard was changing its primary");
-            }
-            BitSet its = SlotSets.all();
-            if (sharded) {
-                SlotView view = SlotView.parse(
-                        String.valueOf(Replies.text(Replies.elements(answer).get(1))));
-                its = view.owned();
-                view.others().values().forEach(known::or);
-                moving |= !view.isAtRest() || its.isEmpty() || its.intersects(owned);
-            }
-            owned.or(its);
-            positions.add(position);
-            slots.add(SlotRange.text(SlotRange.of(its)));
+    private PrimaryAnswer answer(List<Reply> replies) throws RetryLaterException {
+        Position position = Replies.ofPrimary(replies.get(0));
+        String info = String.valueOf(Replies.text(replies.get(0)));
+        if (position == null) {
+            throw new RetryLaterException("a shard was changing its primary");
         }
-        known.andNot(owned);
-        if (moving || !known.isEmpty() || positions.isEmpty()) {
-            throw new RetryLaterException("slots were moving");
+        if (info.contains("\nloading:1")) {
+            throw new RetryLaterException("a primary was loading its data");
         }
-        return new Moment(time, positions, slots);
+        Map<String, Long> calls = CommandStats.calls(sharded ? String.valueOf(Replies.text(replies.get(2))) : "");
+        return new PrimaryAnswer(
+                position,
+                KEYS.matcher(info)
+                        .results()
+                        .mapToLong(line -> Long.parseLong(line.group(1)))
+                        .sum(),
+                sharded ? String.valueOf(Replies.text(replies.get(1))) : "",
+                calls.getOrDefault("restore-asking", 0L),
+                calls.getOrDefault("migrate", 0L));
     }
 
     private List<Replies> primaries() throws RetryLaterException, InterruptedException {
         List<Replies> primaries = new ArrayList<>();
         for (Shard shard : watcher.current().shards()) {
             Node primary = shard.primary();
-            if (shard.slots().isEmpty()) {
+            if (!Recorders.mayHaveKeys(shard)) {
                 continue;
             }
             if (primary == null || !primary.reachable()) {

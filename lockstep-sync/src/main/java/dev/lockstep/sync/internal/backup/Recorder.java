@@ -20,6 +20,7 @@ import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.sync.internal.trouble.SlotsMovedException;
 import dev.lockstep.sync.internal.trouble.StreamStopsException;
+import dev.lockstep.topology.Position;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Clock;
@@ -29,6 +30,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.BiFunction;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -55,7 +57,13 @@ public final class Recorder {
      * @param warnings receives a line for each failure
      */
     public record Context(
-            Archive archive, Duration every, Clock clock, Consumer<String> events, Consumer<String> warnings) {}
+            Archive archive,
+            Duration every,
+            Clock clock,
+            Incidents incidents,
+            TrueNames names,
+            Consumer<String> events,
+            Consumer<String> warnings) {}
 
     private final Context context;
     private final int shard;
@@ -64,6 +72,8 @@ public final class Recorder {
     private volatile @Nullable Path run;
     private volatile boolean stopped;
     private volatile boolean due;
+    private volatile boolean hasUnknownCommand;
+    private final AtomicBoolean closes = new AtomicBoolean();
     private volatile long start = -1;
     private volatile long end = -1;
     /** Whether the thread may be interrupted, which would close a file that it writes. Guarded by this. */
@@ -94,6 +104,16 @@ public final class Recorder {
     /** Whether its run should be followed by a new one. */
     public boolean isDue() {
         return due;
+    }
+
+    /** Whether its run has a command that no other server may know. */
+    boolean hasUnknownCommand() {
+        return hasUnknownCommand;
+    }
+
+    /** It closes its increment within a second. */
+    void closeIncrement() {
+        closes.set(true);
     }
 
     /** Whether it has written to its run, and found that no new one is due. */
@@ -161,7 +181,7 @@ public final class Recorder {
             if (former == null) {
                 source.start();
             } else {
-                try (RunWriter writer = RunWriter.resume(former, context.clock.instant())) {
+                try (RunWriter writer = RunWriter.resume(former, context.archive.session())) {
                     Generation generation = spool.beginStream(writer.end());
                     source.start();
                     follow(writer, generation, spool, source);
@@ -181,6 +201,7 @@ public final class Recorder {
     private Generation awaitSnapshot(Spool spool, PsyncSource source) throws RetryLaterException, InterruptedException {
         run = null;
         due = false;
+        hasUnknownCommand = false;
         pauseAfterSnapshot = Collections.min(List.of(pauseAfterSnapshot.multipliedBy(2), LONGEST_PAUSE));
         while (true) {
             check(source);
@@ -201,9 +222,10 @@ public final class Recorder {
     private RunWriter begin(Generation generation) throws IOException, InterruptedException {
         SnapshotBytes snapshot = Objects.requireNonNull(generation.snapshot());
         StreamStart origin = generation.origin();
-        Path folder = context.archive.newRun(shard);
+        Path folder = context.archive.newRun(shard, context.clock.instant());
         RunWriter writer = RunWriter.begin(
                 folder,
+                context.archive.session(),
                 snapshot,
                 new StreamStart(origin.history(), origin.offset(), databaseOf(snapshot)),
                 context.clock.instant());
@@ -239,19 +261,19 @@ public final class Recorder {
                 boolean replaced = spool.current() != generation;
                 more = !readAWhile(stream, writer, generation) || !replaced;
                 Instant now = context.clock.instant();
-                writer.commit(now);
+                writer.commit(now, closes.getAndSet(false));
                 due = writer.isDue(context.every, now);
                 end = writer.end().offset();
                 pauseAfterSnapshot = now.isAfter(began.plusSeconds(60)) ? PAUSE : pauseAfterSnapshot;
                 generation.release(end);
                 check(source);
             }
-            writer.finish();
+            writer.finish(context.clock.instant());
             if (!stopped) { // else the source still writes to it
                 generation.discard("its run has ended");
             }
         } catch (SlotsMovedException | StreamStopsException e) {
-            writer.finish();
+            writer.finish(context.clock.instant());
             run = null;
             pauseAfterSnapshot = Collections.min(List.of(pauseAfterSnapshot, LONGEST_PAUSE_IN_A_MOVE));
             throw e;
@@ -266,9 +288,10 @@ public final class Recorder {
         long since = context.clock.millis();
         boolean atEnd = false;
         while (!stopped && Math.abs(context.clock.millis() - since) < COMMIT_EVERY.toMillis()) {
-            Unit unit = stream.next(TimeUnit.MILLISECONDS.toNanos(LOOK_MILLIS));
-            atEnd = unit == null;
-            if (unit != null) {
+            Unit next = stream.next(TimeUnit.MILLISECONDS.toNanos(LOOK_MILLIS));
+            atEnd = next == null;
+            if (next != null) {
+                Unit unit = examined(next, writer);
                 writer.follow(generation.historyAt(unit.to()));
                 writer.append(unit, i -> kept(unit, i, generation));
             }
@@ -278,6 +301,35 @@ public final class Recorder {
             writer.follow(history);
         }
         return atEnd;
+    }
+
+    /** Reports its flushes, and returns it with the true names of its commands. */
+    private Unit examined(Unit next, RunWriter writer) throws InterruptedException {
+        Unit unit = next;
+        for (int i = 0; i < unit.count(); i++) {
+            ReplicatedCommand command = ReplicatedCommand.of(unit.command(i));
+            if (command == null) {
+                unit = unit.with(i, context.names.of(unit.command(i), this::unknownCommand));
+                command = ReplicatedCommand.of(unit.command(i));
+            }
+            if (command == ReplicatedCommand.FLUSHALL || command == ReplicatedCommand.FLUSHDB) {
+                StreamStart before = writer.end();
+                context.incidents.see(new Incidents.Flush(
+                        shard,
+                        Objects.requireNonNull(run),
+                        new Position(before.history(), before.offset()),
+                        command.words(),
+                        unit.database(i),
+                        context.clock.instant()));
+            }
+        }
+        return unit;
+    }
+
+    private void unknownCommand() {
+        hasUnknownCommand = true;
+        warn("has a command that may be renamed, and that only a server with the same names can restore. It takes a new"
+                + " snapshot. To record such commands under their true names, grant the user +command|info");
     }
 
     /** The command as a plain server can load it at any later time; null if it changes no data. */

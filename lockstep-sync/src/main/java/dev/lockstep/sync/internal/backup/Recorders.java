@@ -5,6 +5,7 @@ import dev.lockstep.sync.internal.custody.ShardNumbers;
 import dev.lockstep.sync.internal.source.PsyncSource;
 import dev.lockstep.sync.internal.source.SourceListener;
 import dev.lockstep.sync.internal.spool.Spool;
+import dev.lockstep.topology.Node;
 import dev.lockstep.topology.Shard;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -58,10 +59,15 @@ public final class Recorders {
         this.sources = sources;
     }
 
-    /** Follows the shards that have slots now. */
+    /** A primary without slots gets keys before it gets its first slot. */
+    static boolean mayHaveKeys(Shard shard) {
+        Node primary = shard.primary();
+        return !shard.slots().isEmpty() || (primary != null && primary.reachable());
+    }
+
+    /** Follows the shards that may have keys now. */
     public void turn(List<Shard> shards, BackupFolder backup) throws InterruptedException {
-        List<Shard> owners =
-                shards.stream().filter(shard -> !shard.slots().isEmpty()).toList();
+        List<Shard> owners = shards.stream().filter(Recorders::mayHaveKeys).toList();
         for (String name : List.copyOf(lanes.keySet())) {
             if (owners.stream().noneMatch(shard -> shard.name().equals(name))) {
                 end(Objects.requireNonNull(lanes.remove(name)).recorders().toList());
@@ -100,7 +106,8 @@ public final class Recorders {
         Path run = lane.current.run();
         boolean isBroken = run != null && backup.isBroken(run);
         Instant now = context.clock().instant();
-        boolean isDue = lane.current.isDue() || (isBroken && now.isAfter(lane.nextRepair));
+        boolean needsRepair = isBroken || lane.current.hasUnknownCommand();
+        boolean isDue = lane.current.isDue() || (needsRepair && now.isAfter(lane.nextRepair));
         if (next != null && (lane.current.isReplacedBy(next) || (isBroken && next.run() != null))) {
             end(List.of(lane.current));
             lane.current = next;
@@ -108,7 +115,7 @@ public final class Recorders {
             lane.renewed = true;
         } else if (isDue && lanes.values().stream().allMatch(other -> other.next == null)) {
             lane.next = start(shard, lane.number, null);
-            lane.nextRepair = isBroken ? now.plus(BETWEEN_REPAIRS) : lane.nextRepair;
+            lane.nextRepair = needsRepair ? now.plus(BETWEEN_REPAIRS) : lane.nextRepair;
         }
     }
 
@@ -125,6 +132,11 @@ public final class Recorders {
     public boolean areSettled() {
         return lanes.values().stream()
                 .allMatch(lane -> lane.renewed || (lane.next == null && lane.current.isSettled()));
+    }
+
+    /** Each closes its increment within a second. */
+    void closeIncrements() {
+        lanes.values().stream().flatMap(Lane::recorders).forEach(Recorder::closeIncrement);
     }
 
     /** Whether an error has ended the thread of one of them. */

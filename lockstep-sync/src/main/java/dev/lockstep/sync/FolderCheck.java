@@ -1,0 +1,85 @@
+package dev.lockstep.sync;
+
+import dev.lockstep.sync.internal.archive.BackupFolder;
+import dev.lockstep.sync.internal.archive.Cut;
+import dev.lockstep.sync.internal.file.ServerFiles;
+import dev.lockstep.sync.internal.file.SoundData;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.LinkedHashSet;
+import java.util.List;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * A {@link FileCheck}, and the answer to the question of a monitor: what would a restore bring back now?
+ *
+ * @param restores the time of the latest moment, if a restore would take it and its files are whole; empty unless the path is a backup
+ */
+public record FolderCheck(FileCheck files, Optional<Instant> restores) {
+
+    /** As {@link FileCheck#of}. */
+    public static FolderCheck of(Path path, LoadListener listener) throws InterruptedException {
+        LoadReport report = new LoadReport(listener, System::nanoTime);
+        try {
+            BackupFolder backup = BackupFolder.isOne(path) ? BackupFolder.open(path) : null;
+            Set<String> damage = new LinkedHashSet<>();
+            Cut latest = backup == null ? null : latest(backup, damage, report);
+            Set<Path> needed = latest == null
+                    ? Set.of()
+                    : latest.shards().stream()
+                            .map(shard -> shard.files().name())
+                            .collect(Collectors.toSet());
+            boolean restores = latest != null;
+            long bytes = 0;
+            long keys = 0;
+            long commands = 0;
+            report.begin(LoadListener.Phase.READ, 0);
+            for (ServerFiles server : backup != null
+                    ? backup.examine(damage::add, report::warn)
+                    : LoadFiles.at(List.of(path), report::warn)) {
+                try (SoundData data = new SoundData(server)) {
+                    data.read(report::advance);
+                    data.warnings().forEach(report::warn);
+                    // A running backup may have deleted an old run meanwhile.
+                    if (data.damage() != null && Files.exists(server.name())) {
+                        damage.add(String.valueOf(data.damage()));
+                        restores &= !needed.contains(server.name());
+                    }
+                    bytes += data.bytes();
+                    keys += data.keys();
+                    commands += data.commands();
+                }
+            }
+            return new FolderCheck(
+                    new FileCheck(
+                            Optional.ofNullable(backup).map(BackupState::of),
+                            bytes,
+                            keys,
+                            commands,
+                            List.copyOf(damage),
+                            report.warnings()),
+                    restores ? Optional.ofNullable(latest).map(Cut::time) : Optional.empty());
+        } catch (OperatorNeededException e) {
+            throw SyncException.of(e);
+        }
+    }
+
+    /** What a restore would choose; null if it would refuse. */
+    private static @Nullable Cut latest(BackupFolder backup, Set<String> damage, LoadReport report) {
+        damage.addAll(backup.damage());
+        try {
+            Cut latest = backup.latest();
+            latest.warnings().stream()
+                    .filter(text -> damage.stream().noneMatch(text::contains))
+                    .forEach(report::warn);
+            return latest;
+        } catch (OperatorNeededException e) {
+            return null; // its cause is damage that the walk finds too, or there is no moment
+        }
+    }
+}

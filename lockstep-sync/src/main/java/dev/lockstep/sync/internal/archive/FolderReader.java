@@ -1,0 +1,186 @@
+package dev.lockstep.sync.internal.archive;
+
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.NavigableMap;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+
+/** Reads what describes a backup, and compares it with the list in its head. It reads no more of a file of data than its end. */
+final class FolderReader {
+
+    /**
+     * Something that is missing, has another size or cannot be parsed.
+     *
+     * @param path of the file, or of its run
+     * @param text a sentence that names the file
+     */
+    record Damage(Path path, String text) {}
+
+    final FolderHead head;
+    final List<Run> runs = new ArrayList<>();
+    final List<MomentFile> byClock = new ArrayList<>();
+    final List<MomentFile> named = new ArrayList<>();
+    /** Of files that could not be read to their end, or are not there. A run that can be read knows its own. */
+    final List<Damage> damage = new ArrayList<>();
+    /** The entries of the list that the folder does not bear out. */
+    final Map<String, FolderHead.Listed> unmet = new HashMap<>();
+
+    boolean wasCopiedEarly;
+    long highestNumber;
+
+    private final Path folder;
+    private final Map<Path, MomentFile> known;
+
+    /** @param known files of moments that need not be read again if their sizes are the same */
+    FolderReader(Path folder, Map<Path, MomentFile> known) throws IOException {
+        this.folder = folder;
+        this.known = known;
+        // The head lists only what is there already, and moments precede their writes. So this order sees no false
+        // damage.
+        this.head = FolderHead.read(folder);
+        for (Map.Entry<Serial, Path> file :
+                numbered(folder.resolve(MomentFile.CLOCK), "").entrySet()) {
+            readMoments(file.getValue(), file.getKey(), "", byClock);
+        }
+        for (Path file : PrivateFiles.list(folder.resolve(MomentFile.EXACT))) {
+            String[] parts = file.getFileName().toString().split("@", 2);
+            Serial serial = Serial.parse(parts.length == 1 ? "0" : parts[1], "");
+            if (serial != null && MomentFile.NAME.matcher(parts[0]).matches()) {
+                readMoments(file, serial, parts[0], named);
+            }
+        }
+        for (Map.Entry<Serial, Path> shard : Serial.in(folder, Run.SHARD).entrySet()) {
+            for (Map.Entry<Serial, Path> run :
+                    numbered(shard.getValue(), Run.PREFIX).entrySet()) {
+                readRun((int) shard.getKey().number(), run.getKey(), run.getValue());
+            }
+        }
+        if (byClock.isEmpty() && !named.isEmpty()) {
+            damage.add(new Damage(
+                    folder.resolve(MomentFile.CLOCK),
+                    "The moments in " + folder.resolve(MomentFile.CLOCK) + " are missing"));
+        }
+        compareWithList();
+        dropBeginnings();
+    }
+
+    /** An uploaded copy may have a file twice: whole, and as far as an older copy of the folder had it. */
+    private void dropBeginnings() {
+        for (int i = byClock.size() - 1; i > 0; i--) {
+            MomentFile before = byClock.get(i - 1);
+            if (before.first().equals(byClock.get(i).first())) {
+                byClock.remove(before.size() < byClock.get(i).size() ? i - 1 : i);
+            }
+        }
+    }
+
+    private NavigableMap<Serial, Path> numbered(Path in, String prefix) throws IOException {
+        NavigableMap<Serial, Path> all = Serial.in(in, prefix);
+        highestNumber =
+                Math.max(highestNumber, all.isEmpty() ? 0 : all.lastKey().number());
+        return all;
+    }
+
+    private void readMoments(Path path, Serial serial, String name, List<MomentFile> into) throws IOException {
+        try {
+            MomentFile file = known.get(path);
+            if (file == null || file.size() != Files.size(path)) {
+                file = MomentFile.read(path, serial, name);
+            }
+            if (file != null) {
+                into.add(file);
+                Optional.ofNullable(file.damage()).ifPresent(text -> damage.add(new Damage(path, text)));
+            }
+        } catch (NoSuchFileException e) {
+            // a running backup has just deleted it
+        } catch (IllegalArgumentException e) {
+            damage.add(new Damage(path, path + " is damaged: " + e.getMessage()));
+        }
+    }
+
+    private void readRun(int shard, Serial serial, Path run) throws IOException {
+        List<Path> paths = RunIndex.of(run);
+        numbered(run, RunIndex.PREFIX);
+        List<Run> found = new ArrayList<>();
+        List<Damage> wrong = new ArrayList<>();
+        for (int i = paths.size() - 1; i >= 0; i--) {
+            try {
+                RunIndex index = RunIndex.read(paths.get(i));
+                if (found.stream().noneMatch(later -> index.isContinuedBy(later.index()))) {
+                    found.add(0, new Run(shard, serial, index, i == paths.size() - 1));
+                }
+            } catch (NoSuchFileException e) {
+                wrong.add(new Damage(run, e.getFile() + " is missing"));
+            } catch (IllegalArgumentException e) {
+                wrong.add(new Damage(run, paths.get(i) + " is damaged: " + e.getMessage()));
+            }
+        }
+        if (!wrong.isEmpty() && !paths.equals(RunIndex.of(run))) {
+            readRun(shard, serial, run); // a running backup has just replaced an index
+        } else if (Files.exists(run)) {
+            runs.addAll(found);
+            damage.addAll(wrong);
+            wasCopiedEarly |= found.stream().anyMatch(Run::wasCopiedEarly);
+        }
+    }
+
+    private void compareWithList() throws IOException {
+        Map<Path, Long> sizes = new HashMap<>();
+        Stream.concat(byClock.stream(), named.stream()).forEach(file -> sizes.put(file.path(), file.size()));
+        Map<String, Damage> found = new TreeMap<>();
+        for (Map.Entry<String, FolderHead.Listed> entry : head.listed().entrySet()) {
+            Path path = folder.resolve(entry.getKey());
+            FolderHead.Listed listed = entry.getValue();
+            boolean isIndex = entry.getKey().startsWith(Run.SHARD);
+            Long size = sizes.get(path);
+            // An editor may have made it longer, and each line has its checksum.
+            if (isIndex ? hasIndexSince(path) : size != null && size >= listed.size()) {
+                continue;
+            }
+            if (PrivateFiles.wasCopiedEarly(path, listed.first(), listed.last())) {
+                wasCopiedEarly = true;
+            } else {
+                found.put(
+                        entry.getKey(),
+                        new Damage(
+                                isIndex ? Objects.requireNonNull(path.getParent()) : path,
+                                isIndex
+                                        ? "The run " + path.getParent() + " is missing, or its index"
+                                        : path
+                                                + (size == null
+                                                        ? " is missing"
+                                                        : " has " + size + " bytes in whole lines instead of "
+                                                                + listed.size())));
+            }
+        }
+        if (!found.isEmpty()) {
+            found.keySet()
+                    .retainAll(
+                            FolderHead.read(folder).listed().keySet()); // a running backup may have deleted them since
+        }
+        Set<Path> told = damage.stream().map(Damage::path).collect(Collectors.toSet());
+        found.forEach((name, wrong) -> {
+            unmet.put(name, Objects.requireNonNull(head.listed().get(name)));
+            if (!told.contains(wrong.path)) {
+                damage.add(wrong);
+            }
+        });
+    }
+
+    private static boolean hasIndexSince(Path listed) throws IOException {
+        Serial serial = Serial.parse(listed.getFileName().toString(), RunIndex.PREFIX);
+        NavigableMap<Serial, Path> all = Serial.in(Objects.requireNonNull(listed.getParent()), RunIndex.PREFIX);
+        return Files.exists(listed) || !(serial == null ? all : all.tailMap(serial)).isEmpty();
+    }
+}

@@ -1,0 +1,26 @@
+package dev.lockstep.sync.internal.archive;
+
+import java.time.Instant;
+
+/**
+ * Why a backup has named a moment by itself: the source lost keys just after it. Immutable.
+ *
+ * @param time at which the backup saw that
+ * @param what a sentence without its full stop
+ * @param lostMost whether more than half of all keys were gone
+ */
+public record Incident(Instant time, String what, boolean lostMost) {
+    /** A source that had no more may well lose them in its daily work. */
+    public static final int FEW_KEYS = 100;
+
+    static final String WORD = "before ";
+
+    static Incident parse(String line) {
+        String[] words = CheckedText.words(line, 4);
+        return new Incident(CheckedText.time(words[1]), words[3], words[2].equals("most"));
+    }
+
+    String line() {
+        return WORD + time.toEpochMilli() + (lostMost ? " most " : " some ") + CheckedText.oneLine(what);
+    }
+}

@@ -1,0 +1,345 @@
+package dev.lockstep.sync.internal.archive;
+
+import dev.lockstep.sync.internal.key.SlotSets;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.topology.SlotRange;
+import java.io.IOException;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.TreeSet;
+import java.util.stream.Collectors;
+import java.util.stream.IntStream;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Chooses the moment that a restore brings back. Each method throws {@link OperatorNeededException} if the backup does not have it; the
+ * message names the nearest ones. Immutable.
+ */
+public final class MomentChoice {
+    private final BackupFolder backup;
+    private final Timeline timeline;
+    private final boolean salvages;
+
+    /** A sound moment, with the runs that it needs. */
+    private record Found(Timeline.Stretch stretch, Moment moment) {}
+
+    /** The backup lacks the moment, and a salvage may stand in for it. */
+    private static final class Lacking extends Exception {
+        private static final long serialVersionUID = 1;
+
+        Lacking(String message) {
+            super(message);
+        }
+    }
+
+    private interface Search {
+        Cut run() throws IOException, Lacking;
+    }
+
+    /** @param salvages whether each shard is taken as far as it goes, if there is no such moment */
+    public MomentChoice(BackupFolder backup, boolean salvages) {
+        this.backup = backup;
+        this.timeline = backup.timeline();
+        this.salvages = salvages;
+    }
+
+    /** The latest moment. It is refused if damage may hide a later one. */
+    public Cut latest() {
+        return choose(Instant.MAX, () -> {
+            Timeline.Stretch last = timeline.latest().orElseThrow(() -> lacking("has no moment yet", null, List.of()));
+            Instant time = last.last().time();
+            if (mayHideLater(last)) {
+                throw lacking("cannot restore its latest moment", time.plusMillis(1), List.of());
+            }
+            List<String> warnings = new ArrayList<>();
+            Instant written = lastWritten(last);
+            if (written.isAfter(time.plus(Timeline.LONGEST_STEP))) {
+                if (salvages) {
+                    throw new Lacking("");
+                }
+                warnings.add("The backup ran until " + written + ", but its latest sound moment is " + time
+                        + ". --salvage restores each shard as far as it goes");
+            }
+            if (backup.files().wasCopiedEarly) {
+                warnings.add("This folder was copied while its backup ran. The copy reaches up to " + time);
+            }
+            if (!backup.damage().isEmpty()) {
+                warnings.add("The backup has damage that this moment does not need: "
+                        + backup.damage().get(0));
+            }
+            lostKeys(last.last()).ifPresent(warnings::add);
+            return cut(new Found(last, last.last()), warnings);
+        });
+    }
+
+    /** Until when the backup has asked for moments, or has recorded writes. */
+    private Instant lastWritten(Timeline.Stretch last) {
+        return Stream.concat(
+                        Stream.of(backup.lastAsked()),
+                        backup.runs().stream()
+                                .filter(run -> last.runs().contains(run) || isLater(run.shard(), run.serial(), last))
+                                .filter(run -> !run.index().isOfFormat1())
+                                .map(Run::writtenAt)
+                                .filter(time -> time.isAfter(last.last().time().plus(BackupFolder.LONGEST_DELAY))))
+                .max(Comparator.naturalOrder())
+                .orElseThrow();
+    }
+
+    private boolean mayHideLater(Timeline.Stretch last) throws IOException {
+        if (backup.damage().isEmpty()) {
+            return false;
+        }
+        Timeline.Stretch listed =
+                backup.timeline(Run::lists, backup.files().byClock).latest().orElse(last);
+        if (backup.head().damage() != null || !listed.last().equals(last.last())) {
+            return true;
+        }
+        MomentFile file = timeline.lastByClock().orElse(last).file();
+        for (FolderReader.Damage damage : backup.files().damage) {
+            Path place = backup.folder().relativize(damage.path());
+            String first = place.getName(0).toString();
+            String name = String.valueOf(place.getFileName());
+            Serial shard = Serial.parse(first, Run.SHARD);
+            Serial serial = Serial.parse(name, shard == null ? "" : Run.PREFIX);
+            boolean hides = shard != null && serial != null
+                    ? backup.lastAsked().isAfter(last.last().time()) && isLater((int) shard.number(), serial, last)
+                    : first.equals(MomentFile.CLOCK) && (serial == null || serial.compareTo(file.serial()) >= 0);
+            if (hides) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /** Whether a run may hold writes that came after a stretch. */
+    private static boolean isLater(int shard, Serial run, Timeline.Stretch than) {
+        boolean hasShard = than.runs().stream().anyMatch(one -> one.shard() == shard);
+        return than.runs().stream()
+                .anyMatch(one -> (!hasShard || one.shard() == shard) && run.compareTo(one.serial()) >= 0);
+    }
+
+    /** The latest moment is seldom the wanted one after a loss. An uploaded copy may also have the backup of an empty successor. */
+    private Optional<String> lostKeys(Moment latest) {
+        Optional<Timeline.Stretch> pinned = Retention.pinned(timeline);
+        return Stream.concat(pinned.stream(), timeline.stretches().stream())
+                .filter(one -> latest.keys() >= 0 && one.last().keys() > 2 * latest.keys() + Incident.FEW_KEYS)
+                .reduce((chosen, later) -> pinned.filter(chosen::equals).orElse(later))
+                .map(one -> "The latest moment has only " + latest.keys() + " keys, and the moment "
+                        + (one.file().name().isEmpty()
+                                ? one.last().time()
+                                : one.file().name()) + " has " + one.last().keys()
+                        + ". --list shows all, and --until chooses one");
+    }
+
+    /**
+     * The latest moment that is not after a time. A time in a gap, before the first moment or after the last one is refused, and so
+     * is a second whose moment came too late.
+     *
+     * @param occurrence which one is meant if the time came several times, from 1; 0 to refuse such a time
+     */
+    public Cut at(Instant time, int occurrence) {
+        return choose(time, () -> {
+            List<Found> found = new ArrayList<>();
+            List<Instant> near = new ArrayList<>();
+            for (Timeline.Stretch around : around(time)) {
+                List<Moment> moments = around.moments();
+                moments.forEach(moment -> near.add(moment.time()));
+                if (moments.isEmpty()
+                        || (time.isAfter(near.get(near.size() - 1))
+                                && moments.get(moments.size() - 1)
+                                        .time()
+                                        .isBefore(around.last().time()))) {
+                    throw lacking(
+                            "has no moment at " + time + ". "
+                                    + around.file().all().damage(),
+                            time,
+                            near);
+                }
+                moments.stream()
+                        .filter(moment -> !moment.time().isAfter(time))
+                        .reduce((earlier, later) -> later)
+                        .ifPresent(moment -> found.add(new Found(around, moment)));
+            }
+            if (found.size() < 2) {
+                Instant since = found.isEmpty() ? time : found.get(0).moment.time();
+                timeline.exact()
+                        .filter(one -> !one.last().time().isBefore(since)
+                                && !one.last().time().isAfter(time))
+                        .forEach(one -> {
+                            found.clear();
+                            found.add(new Found(one, one.last()));
+                        });
+            }
+            if (found.isEmpty()) {
+                throw lacking("has no moment at " + time + gapAround(time), time, near);
+            }
+            Found chosen = one(found, time.toString(), occurrence);
+            if (chosen.moment
+                    .time()
+                    .isBefore(time.truncatedTo(ChronoUnit.SECONDS).minus(BackupFolder.BEFORE_A_SECOND))) {
+                throw lacking(
+                        "has no moment at " + time + ", because the moment of that second came too late", time, near);
+            }
+            return cut(chosen, List.of());
+        });
+    }
+
+    private String gapAround(Instant time) {
+        return backup.gaps().stream()
+                .filter(gap -> gap.from().isBefore(time) && gap.to().isAfter(time))
+                .map(gap -> ", which is in a gap: " + gap.why())
+                .findFirst()
+                .orElse("");
+    }
+
+    /** The stretches that contain a time, or are followed by the next one without a gap at that time. */
+    private List<Timeline.Stretch> around(Instant time) {
+        List<Timeline.Stretch> all = timeline.stretches();
+        List<Timeline.Stretch> around = new ArrayList<>();
+        for (int i = 0; i < all.size(); i++) {
+            Timeline.Stretch next = i + 1 < all.size() ? all.get(i + 1) : null;
+            boolean goesOn = next != null
+                    && next.gap() == null
+                    && time.isBefore(next.first().time());
+            if (!time.isBefore(all.get(i).first().time())
+                    && (goesOn || !time.isAfter(all.get(i).last().time()))) {
+                around.add(all.get(i));
+            }
+        }
+        return around;
+    }
+
+    /**
+     * The moment that has this name.
+     *
+     * @param occurrence as for {@link #at}
+     */
+    public Cut named(String name, int occurrence) {
+        List<Found> found = timeline.named().stream()
+                .filter(one -> one.file().name().equals(name))
+                .map(one -> new Found(one, one.last()))
+                .toList();
+        Optional<Instant> listed = backup.files().named.stream()
+                .filter(file -> file.name().equals(name))
+                .map(file -> file.first().time())
+                .findFirst();
+        if (listed.isEmpty()) {
+            List<String> names =
+                    backup.named().stream().map(BackupFolder.Named::name).toList();
+            throw new OperatorNeededException(begin("has no moment with the name '" + name + "'")
+                    + (names.isEmpty()
+                            ? "It has no named moments; give a time"
+                            : "Give a time, or a name such as "
+                                    + String.join(", ", names.subList(Math.max(0, names.size() - 5), names.size()))));
+        }
+        return choose(listed.get(), () -> {
+            if (found.isEmpty()) {
+                throw lacking(
+                        "lacks the writes of a shard up to the moment '" + name + "', " + listed.get(),
+                        listed.get(),
+                        List.of());
+            }
+            return cut(one(found, name, occurrence), List.of());
+        });
+    }
+
+    /** A clock may have been set back, and a copy may have the files of two backups. */
+    private Found one(List<Found> found, String asked, int occurrence) {
+        boolean agree =
+                found.stream().map(one -> one.moment.positions()).distinct().count() == 1;
+        if (occurrence > found.size() || (occurrence == 0 && !agree)) {
+            throw new OperatorNeededException(begin(
+                            "has " + asked + (found.size() == 1 ? " once" : " " + found.size() + " times"))
+                    + "In the order in which they were taken, choose "
+                    + IntStream.range(0, found.size())
+                            .mapToObj(i -> "'" + asked + "#" + (i + 1) + "'"
+                                    + (found.get(i).moment.keys() < 0
+                                            ? ""
+                                            : " with " + found.get(i).moment.keys() + " keys"))
+                            .collect(Collectors.joining(", or ")));
+        }
+        return found.get(Math.max(0, occurrence - 1));
+    }
+
+    private Cut choose(Instant salvageUntil, Search search) {
+        try {
+            try {
+                return search.run();
+            } catch (Lacking e) {
+                Cut salvaged = salvages ? Salvage.of(backup, salvageUntil) : null;
+                if (salvaged == null) {
+                    throw new OperatorNeededException(String.valueOf(e.getMessage()), e);
+                }
+                return salvaged;
+            }
+        } catch (IOException e) {
+            throw BackupFolder.unreadable(backup.folder(), e);
+        }
+    }
+
+    private Cut cut(Found found, List<String> given) throws IOException, Lacking {
+        MomentFile file = found.stretch.file();
+        Instant time = found.moment.time();
+        MomentFile.Content content = file.all();
+        Moment moment = content.moments().stream()
+                .filter(one -> one.time().equals(time))
+                .findFirst()
+                .orElseThrow(() -> new Lacking(begin("cannot restore its moment " + time) + content.damage()
+                        + ". Choose an earlier time" + orSalvage()));
+        List<String> damage = new ArrayList<>();
+        List<Cut.Shard> shards = new ArrayList<>();
+        BitSet lacking = SlotSets.all();
+        for (Run run : found.stretch.runs()) {
+            Moment.Part shard = moment.shards().get(shards.size());
+            shards.add(Cut.Shard.of(run, run.upTo(shard.position().offset(), damage::add), shard.slots()));
+            lacking.andNot(shard.slots().all());
+        }
+        if (!damage.isEmpty()) {
+            throw new Lacking(begin("cannot restore its moment " + time) + damage.get(0)
+                    + ". Take the file from another copy of the backup, or choose an earlier time" + orSalvage());
+        }
+        List<String> warnings = new ArrayList<>(given);
+        if (!lacking.isEmpty()) {
+            warnings.add("No shard of this moment has the slots " + SlotRange.text(SlotRange.of(lacking))
+                    + ". Unless the source lacked them too, " + file.path() + " is damaged");
+        }
+        boolean isNamed = !file.name().isEmpty();
+        return new Cut(
+                time, isNamed && file.incident() == null, isNamed ? file.name() : null, shards, warnings, List.of());
+    }
+
+    private String begin(String what) {
+        StringBuilder text = new StringBuilder("The backup in " + backup.folder() + " " + what + ". ");
+        backup.damage().stream().limit(3).forEach(line -> text.append(line).append(". "));
+        return text.toString();
+    }
+
+    private String orSalvage() {
+        return salvages || backup.runs().isEmpty()
+                ? ""
+                : ". As a last resort, --salvage restores each shard as far as it goes";
+    }
+
+    /** @param near the times of moments within a stretch, of which the timeline has only the ends */
+    private Lacking lacking(String what, @Nullable Instant time, List<Instant> near) {
+        TreeSet<Instant> usable = new TreeSet<>(near);
+        timeline.asked()
+                .forEach(one ->
+                        usable.addAll(List.of(one.first().time(), one.last().time())));
+        if (time == null || usable.isEmpty()) {
+            return new Lacking(begin(what) + "Expected a snapshot of every shard, and a moment after it" + orSalvage());
+        }
+        return new Lacking(begin(what) + "Choose another time: the nearest before it is "
+                + Objects.toString(usable.floor(time), "none") + ", the nearest after it is "
+                + Objects.toString(usable.ceiling(time), "none")
+                + (backup.damage().isEmpty() ? "" : orSalvage()));
+    }
+}

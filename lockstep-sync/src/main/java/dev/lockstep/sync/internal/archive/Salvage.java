@@ -1,0 +1,98 @@
+package dev.lockstep.sync.internal.archive;
+
+import dev.lockstep.sync.internal.key.SlotSets;
+import dev.lockstep.topology.SlotRange;
+import java.io.IOException;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.Comparator;
+import java.util.List;
+import java.util.Map;
+import java.util.TreeMap;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+
+/** The last resort where a backup has no moment: each shard by itself, as far as its newest run goes. */
+final class Salvage {
+
+    /**
+     * @param slots as last seen; null if no moment names its history
+     * @param seenAt the time of that moment
+     */
+    private record Piece(
+            Run run, long offset, Instant time, @Nullable ShardSlots slots, Instant seenAt) {}
+
+    private Salvage() {}
+
+    /**
+     * @param until no write is taken that came after this time; {@link Instant#MAX} to take all
+     * @return null if no snapshot is that old
+     */
+    static @Nullable Cut of(BackupFolder backup, Instant until) throws IOException {
+        Map<Integer, Run> newest = new TreeMap<>();
+        backup.runs().stream()
+                .filter(run -> run.intactEnd() >= 0 && !run.index().begun().isAfter(until))
+                .forEach(run -> newest.put(run.shard(), run));
+        List<Piece> pieces = new ArrayList<>();
+        for (Run run : newest.values()) {
+            pieces.add(piece(run, backup.files().byClock, until));
+        }
+        pieces.sort(
+                Comparator.comparing(Piece::seenAt).thenComparing(Piece::time).reversed());
+
+        List<Cut.Shard> shards = new ArrayList<>();
+        List<String> told = new ArrayList<>(backup.damage());
+        BitSet lacking = SlotSets.all();
+        Instant latest = Instant.EPOCH;
+        for (Piece piece : pieces) {
+            ShardSlots known = piece.slots == null ? new ShardSlots(List.of(), List.of()) : piece.slots;
+            BitSet owned = SlotRange.toSet(known.owned());
+            owned.and(lacking);
+            if (owned.isEmpty() && !known.owned().isEmpty()) {
+                continue; // its slots went to other shards later
+            }
+            lacking.andNot(owned);
+            // Slots may have come to it since its last moment.
+            boolean ranOn = piece.time.isAfter(piece.seenAt.plus(Timeline.LONGEST_STEP));
+            BitSet others = ranOn ? SlotSets.all() : SlotRange.toSet(known.importing());
+            others.andNot(owned);
+            shards.add(Cut.Shard.of(
+                    piece.run,
+                    piece.run.upTo(piece.offset, told::add),
+                    new ShardSlots(SlotRange.of(owned), SlotRange.of(others))));
+            told.add("What was written to " + Run.SHARD + piece.run.shard() + " after " + piece.time);
+            latest = piece.time.isAfter(latest) ? piece.time : latest;
+        }
+        if (!lacking.isEmpty() && pieces.stream().allMatch(piece -> piece.slots != null)) {
+            told.add("The keys of the slots " + SlotRange.text(SlotRange.of(lacking))
+                    + ", of which there is no whole snapshot");
+        }
+        return shards.isEmpty() ? null : new Cut(latest, false, null, shards, List.of(), told);
+    }
+
+    private static Piece piece(Run run, List<MomentFile> files, Instant until) throws IOException {
+        Mark closed = run.lastClosed(mark -> !mark.time().isAfter(until));
+        long offset = Math.min(run.intactEnd(), run.writtenAt().isAfter(until) ? closed.offset() : Long.MAX_VALUE);
+        for (int i = files.size() - 1; i >= 0; i--) {
+            MomentFile file = files.get(i);
+            List<String> histories = file.first().histories();
+            int shard = IntStream.range(0, histories.size())
+                    .filter(place -> run.index().follows(histories.get(place)))
+                    .findFirst()
+                    .orElse(-1);
+            if (shard < 0 || file.first().time().isAfter(until)) {
+                continue;
+            }
+            Moment moment = file.all().moments().stream()
+                    .filter(one -> !one.time().isAfter(until))
+                    .reduce((earlier, later) -> later)
+                    .orElse(file.first());
+            Moment.Part part = moment.shards().get(shard);
+            return run.holds(part.position()) && part.position().offset() > offset
+                    ? new Piece(run, part.position().offset(), moment.time(), part.slots(), moment.time())
+                    : new Piece(run, offset, run.writtenAt(offset), part.slots(), moment.time());
+        }
+        return new Piece(run, offset, run.writtenAt(offset), null, Instant.EPOCH);
+    }
+}

@@ -1,0 +1,104 @@
+package dev.lockstep.sync.internal.backup;
+
+import dev.lockstep.sync.internal.archive.Moment;
+import dev.lockstep.sync.internal.archive.ShardSlots;
+import dev.lockstep.sync.internal.key.SlotSets;
+import dev.lockstep.sync.internal.server.SlotView;
+import dev.lockstep.topology.Position;
+import dev.lockstep.topology.SlotRange;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.BitSet;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * What one primary has said for a moment, all within one transaction.
+ *
+ * @param nodes the text of {@code CLUSTER NODES}; empty unless it is a node of a Redis Cluster
+ * @param keysIn how often {@code MIGRATE} has brought it a key
+ * @param keysOut how often it has run {@code MIGRATE}
+ */
+record PrimaryAnswer(Position position, long keys, String nodes, long keysIn, long keysOut) {
+
+    /** Whether these answers give each slot one owner, and none is marked as moving. */
+    static boolean areAtRest(List<PrimaryAnswer> answers) {
+        BitSet owned = new BitSet();
+        BitSet known = new BitSet();
+        for (PrimaryAnswer answer : answers) {
+            SlotView view = SlotView.parse(answer.nodes);
+            if (!view.isAtRest() || view.owned().intersects(owned)) {
+                return false;
+            }
+            owned.or(view.owned());
+            view.others().values().forEach(known::or);
+        }
+        known.andNot(owned);
+        return known.isEmpty();
+    }
+
+    /**
+     * One answer of each primary, so that no key that moves is missed at both its ends. That would happen if its receiver had answered
+     * before the move, and its giver after it. So whoever has received keys between the two rounds counts with its second answer.
+     *
+     * @return null if one of those has also given keys away
+     */
+    static @Nullable List<PrimaryAnswer> withoutLoss(List<PrimaryAnswer> first, List<PrimaryAnswer> second) {
+        List<PrimaryAnswer> chosen = new ArrayList<>();
+        for (int i = 0; i < first.size(); i++) {
+            boolean received = first.get(i).keysIn != second.get(i).keysIn;
+            if (received && first.get(i).keysOut != second.get(i).keysOut) {
+                return null;
+            }
+            chosen.add((received ? second : first).get(i));
+        }
+        return chosen;
+    }
+
+    /** Null if a slot, or a part of its keys, is with a node that has not answered. */
+    static @Nullable Moment moment(Instant time, List<PrimaryAnswer> answers) {
+        List<SlotView> views =
+                answers.stream().map(answer -> SlotView.parse(answer.nodes)).toList();
+        Map<String, BitSet> importing = new HashMap<>();
+        views.forEach(view -> importing.put(view.id(), view.taken()));
+        BitSet unseen = new BitSet();
+        for (int i = 0; i < views.size(); i++) {
+            views.get(i).others().values().forEach(unseen::or);
+            for (Map.Entry<Integer, String> move : views.get(i).leaving().entrySet()) {
+                BitSet receiver = importing.get(move.getValue());
+                if (receiver != null) {
+                    receiver.set(move.getKey());
+                } else if (answers.get(i).serves(move.getValue())) {
+                    return null;
+                }
+            }
+        }
+        List<Moment.Part> parts = new ArrayList<>();
+        for (int i = 0; i < views.size(); i++) {
+            BitSet owned = answers.get(i).nodes.isEmpty()
+                    ? SlotSets.all()
+                    : views.get(i).owned();
+            BitSet coming = Objects.requireNonNull(importing.get(views.get(i).id()));
+            coming.andNot(owned);
+            if (!owned.isEmpty() || !coming.isEmpty()) {
+                parts.add(new Moment.Part(
+                        answers.get(i).position,
+                        new ShardSlots(SlotRange.of(owned), SlotRange.of(coming)),
+                        answers.get(i).keys));
+            }
+        }
+        parts.forEach(part -> unseen.andNot(part.slots().all()));
+        return unseen.isEmpty() && !parts.isEmpty() ? new Moment(time, parts) : null;
+    }
+
+    /** Whether it takes a node for a living primary. A mark may outlast the node that it names. */
+    private boolean serves(String id) {
+        return nodes.lines()
+                .filter(line -> line.startsWith(id + " "))
+                .map(line -> List.of(line.split(" ", -1)[2].split(",", -1)))
+                .anyMatch(flags -> flags.contains("master") && !flags.contains("fail"));
+    }
+}

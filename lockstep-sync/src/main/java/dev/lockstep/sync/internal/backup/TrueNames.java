@@ -1,0 +1,66 @@
+package dev.lockstep.sync.internal.backup;
+
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.server.Replies;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import java.nio.charset.StandardCharsets;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.ConcurrentHashMap;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Undoes the {@code rename-command} of a source, whose stream has the secret names. No other server would know them. Thread-safe.
+ */
+public final class TrueNames {
+
+    /** Asks the source. */
+    public interface Question {
+        /** The reply to {@code COMMAND INFO name}. */
+        Reply ask(String name) throws RetryLaterException, InterruptedException;
+    }
+
+    private final Question question;
+    private final Map<String, String> names = new ConcurrentHashMap<>();
+
+    public TrueNames(Question question) {
+        this.question = question;
+    }
+
+    /**
+     * A command that this release does not know, under the name that a plain server has for it.
+     *
+     * @param unknown runs the first time that the source does not tell it
+     */
+    CommandWords of(CommandWords words, Runnable unknown) throws InterruptedException {
+        String seen = words.name();
+        String name = names.get(seen);
+        if (name == null) {
+            try {
+                name = told(question.ask(words.text(0)));
+            } catch (RetryLaterException e) {
+                unknown.run(); // it may answer the next time
+                return words;
+            }
+            if (name == null && !seen.contains(".")) { // the commands of modules have a dot
+                unknown.run();
+            }
+            name = name == null ? seen : name;
+            names.put(seen, name);
+        }
+        return name.equalsIgnoreCase(seen)
+                ? words
+                : words.with(0, name.toUpperCase(Locale.ROOT).getBytes(StandardCharsets.UTF_8));
+    }
+
+    private static @Nullable String told(Reply reply) {
+        return Replies.elements(reply).stream()
+                .flatMap(command -> Replies.elements(command).stream().limit(1))
+                .map(Replies::text)
+                .filter(Objects::nonNull)
+                .findFirst()
+                .orElse(null);
+    }
+}

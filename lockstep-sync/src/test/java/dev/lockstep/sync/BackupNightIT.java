@@ -1,0 +1,135 @@
+package dev.lockstep.sync;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalServer;
+import dev.lockstep.sync.internal.archive.MadeBackup;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.internal.KeySlot;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Optional;
+import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What happens to real servers while they are backed up, and what then comes back. */
+@Tag("long")
+class BackupNightIT {
+    @TempDir
+    Path folder;
+
+    private static Deployment uri(LocalDeployment deployment) {
+        return Deployment.parse(Copies.slow(deployment.uri()));
+    }
+
+    private BackupListing.Incident awaitIncident(String what) {
+        return Awaitility.await(what)
+                .atMost(RunningBackup.BOUND)
+                .until(
+                        () -> BackupListing.of(folder).incidents().stream()
+                                .filter(one -> one.what().contains(what))
+                                .findFirst(),
+                        Optional::isPresent)
+                .orElseThrow();
+    }
+
+    @Test
+    void aFlushUnderASecretNameAndAnEmptyRestartAreNamedAndUndone() throws Exception {
+        LocalRedis plan = LocalRedis.standalone().config("repl-diskless-sync-delay", "0");
+        try (LocalDeployment source =
+                        plan.config("rename-command", "FLUSHDB flushdb-7f3a").start();
+                LocalDeployment target = plan.start();
+                RunningBackup running = new RunningBackup(RunningBackup.of(source, folder), folder)) {
+            LocalServer server = source.primary();
+            server.command("SET", "early", "1");
+            running.awaitMoment();
+            server.command("SET", "last", "2");
+            server.command("flushdb-7f3a");
+            server.command("SET", "after", "3");
+            BackupListing.Incident flush = awaitIncident("FLUSHDB in database 0");
+            running.awaitMoment();
+            server.kill();
+            server.restartEmpty();
+            BackupListing.Incident restart = awaitIncident("come back with 0 of 1 keys");
+
+            Restore.named(folder, flush.moment()).to(uri(target)).run();
+            assertThat(target.primary().command("MGET", "early", "last", "after"))
+                    .isEqualTo(Arrays.asList("1", "2", null));
+            Restore.named(folder, restart.moment())
+                    .to(uri(target))
+                    .with(settings -> settings.existing(Existing.WIPE))
+                    .run();
+            assertThat(target.primary().command("KEYS", "*")).isEqualTo(List.of("after"));
+            assertThat(running.warnings).anyMatch(text -> text.contains("--until " + flush.moment()));
+        }
+    }
+
+    @Test
+    void aSlotThatIsHalfMovedStopsNoMoment() throws Exception {
+        try (LocalDeployment source = LocalRedis.cluster()
+                        .replicas(0)
+                        .config("repl-diskless-sync-delay", "0")
+                        .start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            int number = KeySlot.of("b".getBytes(StandardCharsets.UTF_8));
+            String slot = Integer.toString(number);
+            LocalServer giver = source.primary(number);
+            LocalServer receiver = source.primaries().stream()
+                    .filter(node -> node != giver)
+                    .findFirst()
+                    .orElseThrow();
+            Backup backup = RunningBackup.of(source, folder);
+            giver.command("MSET", "{b}moved", "1", "{b}stays", "2");
+            try (RunningBackup running = new RunningBackup(backup, folder)) {
+                running.awaitMoment();
+                receiver.command(
+                        "CLUSTER", "SETSLOT", slot, "IMPORTING", String.valueOf(giver.command("CLUSTER", "MYID")));
+                giver.command(
+                        "CLUSTER", "SETSLOT", slot, "MIGRATING", String.valueOf(receiver.command("CLUSTER", "MYID")));
+                giver.command("MIGRATE", "127.0.0.1", Integer.toString(receiver.port()), "{b}moved", "0", "30000");
+                giver.command("SET", "{b}stays", "3");
+                running.awaitMoment();
+                backup.moment("open");
+            }
+
+            for (Restore moment : List.of(Restore.latest(folder), Restore.named(folder, "open"))) {
+                moment.to(uri(target))
+                        .with(settings -> settings.existing(Existing.WIPE))
+                        .run();
+                assertThat(target.primary().command("MGET", "{b}moved", "{b}stays"))
+                        .isEqualTo(List.of("1", "3"));
+            }
+        }
+    }
+
+    @Test
+    void theUploadedCopyOfABusySourceHasAMomentSoonAfterItsSnapshot(@TempDir Path copy) throws Exception {
+        try (LocalDeployment source = LocalRedis.standalone()
+                        .config("repl-diskless-sync-delay", "0")
+                        .start();
+                RunningBackup running =
+                        new RunningBackup(RunningBackup.of(source, folder).after(MadeBackup.uploadTo(copy)), folder)) {
+            Instant reaches = Awaitility.await(running.warnings.toString())
+                    .atMost(RunningBackup.BOUND)
+                    .until(
+                            () -> {
+                                source.primary().command("INCR", "count");
+                                return BackupListing.find(folder)
+                                        .flatMap(BackupListing::upload)
+                                        .flatMap(BackupListing.Upload::reaches);
+                            },
+                            Optional::isPresent)
+                    .orElseThrow();
+
+            assertThat(FolderCheck.of(copy, LoadListener.NONE).restores())
+                    .hasValueSatisfying(time -> assertThat(time).isAfterOrEqualTo(reaches));
+        }
+    }
+}

@@ -1,0 +1,242 @@
+package dev.lockstep.sync.internal.archive;
+
+import dev.lockstep.sync.internal.command.CommandStream;
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.Unit;
+import dev.lockstep.sync.internal.file.SoundData;
+import dev.lockstep.sync.internal.file.SoundFile;
+import dev.lockstep.sync.internal.rdb.SnapshotBytes;
+import dev.lockstep.sync.internal.spool.StreamStart;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.topology.Position;
+import dev.lockstep.topology.SlotRange;
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Clock;
+import java.time.Duration;
+import java.time.Instant;
+import java.time.ZoneOffset;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/** Writes the folder of a backup with the product's writers, for a source that the test plays. Its clock moves only when told. */
+public final class MadeBackup implements AutoCloseable {
+    public static final Instant START = Instant.parse("2026-01-05T10:00:00Z");
+
+    public final Path folder;
+    public final Archive archive;
+    public final MomentLog log;
+    public Instant now;
+    private final List<Shard> shards = new ArrayList<>();
+
+    /** One primary. */
+    public final class Shard {
+        private final int number;
+        public ShardSlots slots;
+        public String history;
+        public long offset;
+        public long keys;
+        public Path run;
+        private RunWriter writer;
+
+        Shard(int number, ShardSlots slots) {
+            this.number = number;
+            this.slots = slots;
+            this.history = "history" + number;
+        }
+
+        /** Begins a run whose snapshot has one key with this value. */
+        public Shard snapshot(String value) throws Exception {
+            finish();
+            byte[] rdb = ("REDIS0009\u00fe\0\0\1k" + (char) value.length() + value + "\u00ff\0\0\0\0\0\0\0\0")
+                    .getBytes(StandardCharsets.ISO_8859_1);
+            run = archive.newRun(number, now);
+            writer = RunWriter.begin(
+                    run,
+                    archive.session(),
+                    SnapshotBytes.of(rdb, 0, rdb.length),
+                    new StreamStart(history, offset, 0),
+                    now);
+            return this;
+        }
+
+        /** Continues the newest run. */
+        public Shard resume() throws IOException {
+            run = Serial.in(folder.resolve(Run.SHARD + number), Run.PREFIX)
+                    .lastEntry()
+                    .getValue();
+            writer = RunWriter.resume(run, archive.session());
+            history = writer.end().history();
+            offset = writer.end().offset();
+            return this;
+        }
+
+        public Shard write(String... words) throws IOException {
+            CommandWords command = CommandWords.of(words);
+            Unit unit =
+                    new Unit(offset, offset + command.bytes(), new CommandWords[] {command}, new int[] {0}, 0, false);
+            writer.append(unit, index -> command);
+            writer.commit(now, false);
+            offset = unit.to();
+            return this;
+        }
+
+        void finish() throws IOException {
+            if (writer != null) {
+                writer.finish(now);
+                writer.close();
+                writer = null;
+            }
+        }
+    }
+
+    /** @param keep null for what the folder remembers */
+    public MadeBackup(Path folder, Instant now, Duration keep, int shardCount) throws IOException {
+        this.archive = Archive.open(
+                folder,
+                new Archive.Source("redis://made", "made", identity -> true, Set.of()),
+                keep,
+                now,
+                warning -> {});
+        this.folder = archive.folder();
+        this.log = new MomentLog(archive);
+        this.now = now;
+        for (int i = 0; i < shardCount; i++) {
+            SlotRange range = new SlotRange(i * 16_384 / shardCount, (i + 1) * 16_384 / shardCount - 1);
+            shards.add(new Shard(i, new ShardSlots(List.of(range), List.of())));
+        }
+    }
+
+    public MadeBackup(Path folder, Instant now) throws IOException {
+        this(folder, now, null, 1);
+    }
+
+    public Shard shard(int number) {
+        return shards.get(number);
+    }
+
+    /** Takes a moment, a second after the last. */
+    public Moment moment() throws IOException {
+        now = now.plusSeconds(1);
+        Moment moment = new Moment(
+                now,
+                shards.stream()
+                        .map(one -> new Moment.Part(new Position(one.history, one.offset), one.slots, one.keys))
+                        .toList());
+        log.add(moment);
+        return moment;
+    }
+
+    public void closeFiles() throws IOException {
+        log.close();
+        for (Shard shard : shards) {
+            shard.writer.commit(now, true);
+        }
+    }
+
+    /** As a running backup does every few seconds. */
+    public void tidy(boolean packs, List<String> after) throws IOException, InterruptedException {
+        BackupFolder backup = BackupFolder.open(folder);
+        Instant horizon = now.minus(archive.keep());
+        Retention.list(archive, backup, horizon, log.open());
+        new ClosedFiles(folder, packs, after, Duration.ofMinutes(1), Clock.fixed(now, ZoneOffset.UTC))
+                .turn(backup, log.open());
+        Retention.apply(backup, horizon, Set.of());
+    }
+
+    public static List<String> uploadTo(Path copy) throws IOException {
+        return List.of("cp", "--parents", "-t", Files.createDirectories(copy).toString());
+    }
+
+    /** Ends in good order. */
+    public void stop(boolean packs, List<String> after) throws IOException, InterruptedException {
+        log.close();
+        for (Shard shard : shards) {
+            shard.finish();
+        }
+        tidy(packs, after);
+    }
+
+    public void stop() throws IOException, InterruptedException {
+        stop(false, List.of());
+    }
+
+    /** Without {@link #stop} before it, this is a kill. */
+    @Override
+    public void close() throws IOException {
+        for (Shard shard : shards) {
+            if (shard.writer != null) {
+                shard.writer.close();
+            }
+        }
+        archive.close();
+    }
+
+    /** One night of {@code backup --once} with a new snapshot. Returns the time of its moment. */
+    public static Instant night(Path folder, Instant now, Duration keep, String value) throws Exception {
+        try (MadeBackup made = new MadeBackup(folder, now, keep, 1)) {
+            made.shard(0).history = value;
+            made.shard(0).snapshot(value);
+            made.moment();
+            made.stop();
+            return made.now;
+        }
+    }
+
+    /**
+     * What a load would read: the slots, the snapshot and the commands of each shard.
+     *
+     * @throws OperatorNeededException where a load would refuse
+     */
+    public static String data(Cut cut) throws IOException, InterruptedException {
+        StringBuilder text = new StringBuilder();
+        for (Cut.Shard shard : cut.shards()) {
+            text.append(SlotRange.text(shard.slots())).append(':');
+            try (SoundData data = new SoundData(shard.files())) {
+                data.read(bytes -> {});
+                if (data.damage() != null) {
+                    throw new OperatorNeededException(data.damage().toString());
+                }
+                for (SoundFile file : data.files()) {
+                    byte[] snapshot = file.file().bytes(0, (int) file.snapshotEnd());
+                    text.append(new String(snapshot, StandardCharsets.ISO_8859_1).replaceAll("(?s).*\1k.|[^ -~]", ""));
+                    CommandStream stream = file.commands();
+                    for (Unit unit = stream.next(0); unit != null; unit = stream.next(0)) {
+                        for (int i = 0; i < unit.count(); i++) {
+                            text.append(' ')
+                                    .append(unit.command(i).text(unit.command(i).count() - 1));
+                        }
+                    }
+                }
+            }
+            text.append(';');
+        }
+        return text.toString();
+    }
+
+    public static MomentChoice choice(Path folder) {
+        return new MomentChoice(BackupFolder.open(folder), false);
+    }
+
+    public static List<Path> files(Path folder, String regex) throws IOException {
+        try (Stream<Path> all = Files.walk(folder)) {
+            return all.filter(Files::isRegularFile)
+                    .filter(file -> folder.relativize(file).toString().matches(regex))
+                    .sorted()
+                    .toList();
+        }
+    }
+
+    public static Path copy(Path from, Path to) throws IOException {
+        for (Path file : files(from, "[^.].*")) {
+            Path there = to.resolve(from.relativize(file));
+            Files.createDirectories(there.getParent());
+            Files.copy(file, there);
+        }
+        return to;
+    }
+}
