@@ -104,7 +104,7 @@ final class SyncCommand implements Callable<Integer> {
                     "What to do with keys that the target already has when a copy starts from the beginning. replace:"
                             + " remove those that the source does not have. fail: refuse to start. wipe: empty the target first."
                             + " Default: replace, but nothing is removed while the source holds no key at all. For files:"
-                            + " fail.",
+                            + " fail. keep, only for files: leave them alone, and add the missing ones.",
             order = 10)
     private Existing existing = Existing.REPLACE;
 
@@ -157,6 +157,13 @@ final class SyncCommand implements Callable<Integer> {
                     "For files: load what is before the first damage of each server's files. Default: load nothing.",
             order = 18)
     private boolean salvage;
+
+    @Option(
+            names = "--allow-eviction",
+            description =
+                    "For files: accept a target that evicts keys while it is filled. Default: that fails the load.",
+            order = 18)
+    private boolean allowEviction;
 
     @Option(
             names = "--dry-run",
@@ -230,7 +237,12 @@ final class SyncCommand implements Callable<Integer> {
         Access access;
         Verify verify;
         try {
-            common.refuse(List.of("--salvage"), "a deployment; it is for --from file:PATH");
+            common.refuse(List.of("--salvage", "--allow-eviction"), "a deployment; it is for --from file:PATH");
+            if (existing == Existing.KEEP) {
+                throw new IllegalArgumentException(
+                        "--existing keep is for --from file:PATH and for restore: a copy that follows"
+                                + " its source must be the only writer of its keys. Choose fail or replace");
+            }
             settings = settings(Sync.from(pair.from()).to(pair.to()));
             access = unattended.access();
             verify = comparison().rate(unattended.verifyRate());
@@ -254,7 +266,8 @@ final class SyncCommand implements Callable<Integer> {
             load = Load.from(pair.files().toArray(Path[]::new))
                     .to(pair.to())
                     .with(this::settings)
-                    .salvage(salvage);
+                    .salvage(salvage)
+                    .allowEviction(allowEviction);
         } catch (IllegalArgumentException e) {
             throw common.misuse(e);
         }

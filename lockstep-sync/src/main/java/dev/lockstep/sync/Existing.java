@@ -11,5 +11,11 @@ public enum Existing {
     /** If there are any, the copy does not begin. */
     FAIL,
     /** All databases of the target are flushed before the copy begins, including the keys that the copy leaves out. */
-    WIPE
+    WIPE,
+
+    /**
+     * Only for a {@link Load}: they stay as they are, and the missing keys and function libraries are added. Applications may write
+     * meanwhile.
+     */
+    KEEP
 }

@@ -1,6 +1,7 @@
 package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.outlet.CopyContext;
@@ -9,8 +10,10 @@ import dev.lockstep.sync.internal.outlet.ReplicaWait;
 import dev.lockstep.sync.internal.outlet.Sweep;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
+import dev.lockstep.sync.internal.server.PassingErrors;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.List;
 import java.util.Locale;
@@ -54,15 +57,21 @@ final class ExistingKeys {
         new Sweep(primaries, SlotSets.all(), context.selection()).all(-1);
     }
 
-    /** @param who the words before "brought them" */
-    void requireNone(String who) throws RetryLaterException, InterruptedException {
+    /**
+     * @param who the words before "brought them"
+     * @param more further advice
+     */
+    void requireNone(String who, String more) throws RetryLaterException, InterruptedException {
         Counted counted = count(Integer.MAX_VALUE);
         if (counted.example != null) {
             throw new SyncException("The target has " + (counted.keys < MOST_COUNTED ? "" : "at least ")
                     + String.format(Locale.ROOT, "%,d", counted.keys)
                     + " keys already, such as '" + counted.example + "' (database " + counted.database
-                    + "), and " + who + " brought them; expected none (--existing fail). Empty it, or begin with"
-                    + " --existing replace, which removes what the source does not have, or --existing wipe");
+                    + "), and " + who + " brought them; expected none (--existing fail). "
+                    + (context.selection().isAll()
+                            ? "Empty it, or begin with --existing replace, which removes what the source does not have, or --existing wipe"
+                            : "Begin with --existing replace, which replaces the selected keys and leaves all others alone")
+                    + more);
         }
     }
 
@@ -79,6 +88,36 @@ final class ExistingKeys {
             }
             keys += page.size();
         }
+    }
+
+    /** Warns if {@link #wipe} will remove keys that are not selected. */
+    void warnOfWipe() throws InterruptedException {
+        if (context.selection().isAll() || context.own().isNamed()) {
+            return;
+        }
+        long[] outside = {0};
+        String howMany;
+        try {
+            KeyWalk walk = new KeyWalk(
+                    primaries,
+                    new KeyWalk.Scope(SlotSets.all(), Selection.ALL, -1),
+                    KeyWalk.Wanted.ALL,
+                    (node, primary, database, keys) -> outside[0] += keys.stream()
+                            .filter(key -> !context.selection().takes(database, key))
+                            .count());
+            while (walk.page()) {
+                // the step adds up the pages
+            }
+            if (outside[0] == 0) {
+                return;
+            }
+            howMany = String.format(Locale.ROOT, "%,d", outside[0]);
+        } catch (RetryLaterException | OperatorNeededException e) {
+            howMany = "all"; // a flush needs no scan
+        }
+        context.leftOut()
+                .accept("--existing wipe also removes " + howMany
+                        + " keys of the target that are outside the selection. --existing replace leaves them alone");
     }
 
     /** Flushes all databases, unless other copies share the target. */
@@ -105,6 +144,13 @@ final class ExistingKeys {
                     .stream().map(node::send).toList();
             CompletableFuture<Reply> done = node.send(CommandWords.of("EXEC"));
             node.await(begun, CommandWords.of("MULTI"));
+            if (node.awaitOrError(queued, CommandWords.of("FLUSHALL")) instanceof Reply.Failure failure
+                    && !PassingErrors.isPassing(failure)) {
+                // It is renamed or not permitted, and the server has dropped the transaction.
+                node.awaitOrError(done, CommandWords.of("EXEC"));
+                new Sweep(primaries, SlotSets.all(), Selection.ALL).all(-1);
+                return;
+            }
             node.await(queued, CommandWords.of("FLUSHALL"));
             for (CompletableFuture<Reply> each : claim) {
                 node.await(each, CommandWords.of("SET"));

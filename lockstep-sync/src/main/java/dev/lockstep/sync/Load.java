@@ -1,6 +1,7 @@
 package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.file.ServerFiles;
+import dev.lockstep.sync.internal.load.LoadChoices;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
@@ -19,7 +20,8 @@ import java.util.function.UnaryOperator;
  * Load.from(Path.of("dump.rdb")).to(Deployment.parse("redis-cluster://10.1.0.1")).run();
  * }</pre>
  *
- * <p>It reads all files before it changes the target. Nothing else may write the selected keys meanwhile.
+ * <p>It reads all files before it changes the target. Nothing else may write the selected keys meanwhile, except
+ * with {@link Existing#KEEP}.
  */
 public final class Load {
 
@@ -33,26 +35,33 @@ public final class Load {
     /** Has the target for a source too, which no step of a load asks. */
     private final SyncSettings settings;
 
-    private final OptionalLong then;
-    private final boolean salvages;
+    private final Way way;
     private final LoadListener listener;
 
-    private Load(Search search, SyncSettings settings, OptionalLong then, boolean salvages, LoadListener listener) {
+    /**
+     * @param then a time in the past, if each key is to have as long to live as it had at that time
+     * @param areOneSource whether the files are those of one backup at most
+     */
+    private record Way(OptionalLong then, boolean areOneSource, boolean salvages, boolean allowsEviction) {}
+
+    private Load(Search search, SyncSettings settings, Way way, LoadListener listener) {
         this.search = search;
         this.settings = settings;
-        this.then = then;
-        this.salvages = salvages;
+        this.way = way;
         this.listener = listener;
     }
 
     /** @param then a time in the past, if each key is to have as long to live as it had at that time */
     static Load of(Search search, Deployment target, OptionalLong then) {
+        return of(search, target, new Way(then, true, false, false));
+    }
+
+    private static Load of(Search search, Deployment target, Way way) {
         if (target.database() != 0) {
             throw new IllegalArgumentException("The target's URI names database " + target.database()
                     + "; leave that out, and use --map-database 0=" + target.database());
         }
-        return new Load(
-                search, SyncSettings.of(target, target).existing(Existing.FAIL), then, false, LoadListener.NONE);
+        return new Load(search, SyncSettings.of(target, target).existing(Existing.FAIL), way, LoadListener.NONE);
     }
 
     /**
@@ -78,14 +87,17 @@ public final class Load {
 
         /** @throws IllegalArgumentException if its URI names a database */
         public Load to(Deployment target) {
-            return of(warnings -> LoadFiles.at(paths, warnings), target, OptionalLong.empty());
+            return of(
+                    warnings -> LoadFiles.at(paths, warnings),
+                    target,
+                    new Way(OptionalLong.empty(), paths.size() == 1, false, false));
         }
     }
 
     /**
      * Selects and maps keys, limits the rate, and allows losses, with the setters of a copy. Those that concern a living source have
      * no effect. Unless {@link SyncSettings#existing} is set, a target that has one of the selected keys is refused; {@link
-     * Existing#REPLACE} removes them all before the load.
+     * Existing#REPLACE} removes them all before the load, and {@link Existing#KEEP} leaves them alone.
      *
      * @throws IllegalArgumentException if the copy gets a name, or several databases become one
      */
@@ -99,16 +111,24 @@ public final class Load {
             throw new IllegalArgumentException("--map-database makes one database of several, whose keys could meet."
                     + " Choose one of them with --databases");
         }
-        return new Load(search, next, then, salvages, listener);
+        return new Load(search, next, way, listener);
     }
 
     /** Loads each server's data up to its first damage. If not set, a damaged file ends the load before it changes anything. */
     public Load salvage(boolean salvage) {
-        return new Load(search, settings, then, salvage, listener);
+        return new Load(search, settings, new Way(way.then, way.areOneSource, salvage, way.allowsEviction), listener);
+    }
+
+    /**
+     * Accepts a target that evicts keys while it is filled, such as a cache with less room than the data need. A warning counts them. If
+     * not set, an eviction fails the load.
+     */
+    public Load allowEviction(boolean allow) {
+        return new Load(search, settings, new Way(way.then, way.areOneSource, way.salvages, allow), listener);
     }
 
     public Load listener(LoadListener events) {
-        return new Load(search, settings, then, salvages, events);
+        return new Load(search, settings, way, events);
     }
 
     /**
@@ -127,13 +147,23 @@ public final class Load {
         return run(false);
     }
 
+    private LoadChoices choices() {
+        LoadChoices.Present present = switch (settings.existing()) {
+            case FAIL -> LoadChoices.Present.NONE;
+            case REPLACE -> LoadChoices.Present.REMOVED;
+            case WIPE -> LoadChoices.Present.FLUSHED;
+            case KEEP -> LoadChoices.Present.KEPT;
+        };
+        return new LoadChoices(present, way.then, way.allowsEviction, way.areOneSource);
+    }
+
     private LoadResult run(boolean loads) throws InterruptedException {
         LoadReport report = new LoadReport(listener, System::nanoTime);
         try (NetworkThreads threads = NetworkThreads.start();
                 TopologyWatcher target = TopologyWatcher.open(settings.target(), threads.resources());
                 LoadFiles files = new LoadFiles(search.find(report::warn), report)) {
-            files.read(salvages);
-            return new LoadRun(settings, files, report).run(target, then, loads);
+            files.read(way.salvages);
+            return new LoadRun(settings, files, report, choices()).run(target, loads);
         } catch (OperatorNeededException e) {
             throw SyncException.of(e);
         }

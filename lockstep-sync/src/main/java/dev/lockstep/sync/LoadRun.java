@@ -1,6 +1,7 @@
 package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.load.LoadChoices;
 import dev.lockstep.sync.internal.load.Pulse;
 import dev.lockstep.sync.internal.load.TargetLoad;
 import dev.lockstep.sync.internal.outlet.CopyContext;
@@ -14,7 +15,6 @@ import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.TopologyWatcher;
 import io.netty.channel.EventLoopGroup;
-import java.util.OptionalLong;
 import java.util.concurrent.TimeUnit;
 
 /** Takes a target, checks files against it, and loads them. Serves once. Confined to one thread. */
@@ -26,19 +26,24 @@ final class LoadRun {
     private static final long LOOK_MILLIS = 200;
     private static final String PARTIAL = "The target holds a part of the data, perhaps with expiry times that are too"
             + " late. Load it again with --existing replace";
+    private static final String PARTLY_ADDED =
+            "The target's own keys were not written, and it may have got some of the missing ones."
+                    + " Load it again with --existing keep";
 
     private final SyncSettings settings;
     private final LoadFiles files;
     private final LoadReport report;
+    private final LoadChoices choices;
     private boolean changed;
 
-    LoadRun(SyncSettings settings, LoadFiles files, LoadReport report) {
+    LoadRun(SyncSettings settings, LoadFiles files, LoadReport report, LoadChoices choices) {
+        this.choices = choices;
         this.settings = settings;
         this.files = files;
         this.report = report;
     }
 
-    LoadResult run(TopologyWatcher target, OptionalLong then, boolean loads) throws InterruptedException {
+    LoadResult run(TopologyWatcher target, boolean loads) throws InterruptedException {
         EventLoopGroup loops = ServerLinkOpener.loops("lockstep-target", 1);
         CopyContext context = new CopyContext(
                 settings.target(),
@@ -49,22 +54,53 @@ final class LoadRun {
                 System::currentTimeMillis,
                 settings.options(System::nanoTime, report::warn));
         try (LeaseKeeper keeper = LeaseKeeper.start(context)) {
-            TargetLoad load = new TargetLoad(context, files.servers());
+            TargetLoad load = new TargetLoad(context, files.servers(), choices);
             long keys = check(load, context, keeper);
-            return loads ? load(load, context, keeper, then) : files.result(0, keys);
+            if (!loads) {
+                return files.result(0, keys);
+            }
+            boolean done = false;
+            try {
+                LoadResult result = load(load, context, keeper);
+                done = true;
+                return result;
+            } finally {
+                if (changed && !done) {
+                    tidy(load, context);
+                }
+            }
         } catch (RetryLaterException | OperatorNeededException | TargetRefusedException e) {
             throw new SyncException(
                     String.valueOf(e.getMessage()).replaceFirst("\\.$", "") + ".\n"
-                            + (changed ? PARTIAL : "The target is unchanged"),
+                            + (changed ? partial() : "The target is unchanged"),
                     e);
         } catch (InterruptedException e) {
             if (changed) {
-                report.warn(PARTIAL);
+                report.warn(partial());
             }
             throw e;
         } finally {
             loops.shutdownGracefully(0, 1, TimeUnit.SECONDS);
         }
+    }
+
+    private String partial() {
+        return settings.existing() == Existing.KEEP ? PARTLY_ADDED : PARTIAL;
+    }
+
+    /** Removes the keys that a failed load has written for itself. */
+    private void tidy(TargetLoad load, CopyContext context) {
+        try (TargetNodes primaries = context.connect()) {
+            ReplicaWait.removeMarkers(primaries);
+            load.removeLeftovers(primaries, bytes -> {});
+            return;
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        } catch (RetryLaterException | OperatorNeededException | TargetRefusedException e) {
+            // The failure of the load itself says more.
+        }
+        report.warn(
+                "The target may keep keys that begin with lockstep:. The same command removes them when it runs again");
     }
 
     /** Returns how many keys the target has besides the lease and its epoch. */
@@ -73,15 +109,19 @@ final class LoadRun {
         try (TargetNodes primaries = context.connect()) {
             context.ownership().register().join(primaries.records().replies());
             if (settings.existing() == Existing.FAIL) {
-                new ExistingKeys(primaries, context).requireNone("the files have not");
+                new ExistingKeys(primaries, context)
+                        .requireNone("the files have not", ". --existing keep adds only the keys that are missing");
             }
             report.begin(LoadListener.Phase.CHECK, files.bytes());
             load.check(primaries, pulse(primaries, keeper));
+            if (settings.existing() == Existing.WIPE) {
+                new ExistingKeys(primaries, context).warnOfWipe();
+            }
             return TargetLoad.keys(primaries) - 2;
         }
     }
 
-    private LoadResult load(TargetLoad load, CopyContext context, LeaseKeeper keeper, OptionalLong then)
+    private LoadResult load(TargetLoad load, CopyContext context, LeaseKeeper keeper)
             throws RetryLaterException, InterruptedException {
         for (int attempt = 1; ; attempt++) {
             try (TargetNodes primaries = connect(context)) {
@@ -90,10 +130,11 @@ final class LoadRun {
                 new TargetStore(primaries).forgetCopy(); // a stopped copy must not resume on other data
                 if (settings.existing() == Existing.WIPE) {
                     new ExistingKeys(primaries, context).wipe();
-                } else if (settings.existing() == Existing.REPLACE || attempt > 1) {
+                } else if (settings.existing() == Existing.REPLACE
+                        || (attempt > 1 && settings.existing() != Existing.KEEP)) {
                     new ExistingKeys(primaries, context).remove();
                 }
-                long expired = load.load(primaries, then, pulse(primaries, keeper));
+                long expired = load.load(primaries, pulse(primaries, keeper));
                 awaitReplicas(primaries, context);
                 keeper.throwFailure();
                 return files.result(expired, leave(primaries, keeper));

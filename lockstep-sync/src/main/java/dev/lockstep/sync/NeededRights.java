@@ -197,7 +197,7 @@ final class NeededRights {
     }
 
     /** @param slot one that the node owns */
-    static List<CommandWords> ofTarget(int slot, boolean sharded, Existing existing, OwnKeys own) {
+    static List<CommandWords> ofTarget(int slot, boolean sharded, OwnKeys own) {
         String key = own.checkpoints(slot);
         List<CommandWords> needed = new ArrayList<>(List.of(
                 CommandWords.of("INFO"),
@@ -231,8 +231,6 @@ final class NeededRights {
         }
         if (own.isNamed()) {
             needed.add(CommandWords.of("WATCH", key));
-        } else if (existing == Existing.WIPE) {
-            needed.add(CommandWords.of("FLUSHALL", "ASYNC"));
         }
         return needed;
     }

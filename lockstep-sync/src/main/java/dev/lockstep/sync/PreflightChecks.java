@@ -333,7 +333,9 @@ final class PreflightChecks {
                             "If they are needed, choose another target");
                 case FAIL -> {
                     String what = "The target has " + number(there) + " keys (--existing fail)";
-                    String advice = "Empty it, or choose --existing replace or wipe";
+                    String advice = selection.isAll()
+                            ? "Empty it, or choose --existing replace or wipe"
+                            : "Choose --existing replace, which touches only the chosen keys";
                     if (someOnly) {
                         warn(what, "If some of the chosen ones are among them, the copy does not begin. " + advice);
                     } else {
@@ -345,9 +347,12 @@ final class PreflightChecks {
                             "The target has " + number(there) + " keys, and "
                                     + (selection.own().isNamed()
                                             ? "the chosen ones will be removed"
-                                            : "will be emptied")
+                                            : selection.isAll()
+                                                    ? "will be emptied"
+                                                    : "will be emptied, also of the keys that are not chosen")
                                     + " (--existing wipe)",
                             "");
+                case KEEP -> throw new IllegalStateException("A copy cannot keep the target's keys");
             }
         }
     }

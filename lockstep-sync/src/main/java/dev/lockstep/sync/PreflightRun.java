@@ -152,9 +152,7 @@ final class PreflightRun {
                         lost = KnownDeployment.notesLoss(probe, own());
                     }
                     targets.add(probe.thoroughly(
-                            NeededRights.ofTarget(slotOf(to, node), isSharded(), settings.existing(), own()),
-                            wallClock,
-                            OF_TARGET));
+                            NeededRights.ofTarget(slotOf(to, node), isSharded(), own()), wallClock, OF_TARGET));
                 }
             }
             long rate = way.isKeywise() ? -1 : rate(primaries, sources);

@@ -274,7 +274,7 @@ public final class SyncSettings {
      * @throws SyncException if the target is another process's, or cannot be copied to
      */
     public Sync start() {
-        return Sync.start(this);
+        return Sync.start(ofCopy());
     }
 
     /**
@@ -285,7 +285,16 @@ public final class SyncSettings {
      * @throws SyncException if both are the same, or one does not answer
      */
     public Preflight preflight() throws InterruptedException {
-        return Sync.preflight(this);
+        return Sync.preflight(ofCopy());
+    }
+
+    private SyncSettings ofCopy() {
+        if (existing() == Existing.KEEP) {
+            throw new SyncException(
+                    "--existing keep is for a restore or a load of files: a copy that follows its source must"
+                            + " be the only writer of its keys. Choose fail or replace, or take a backup and restore it");
+        }
+        return this;
     }
 
     Deployment source() {

@@ -79,12 +79,13 @@ final class TargetPreparation {
             }
             ExistingKeys existing = new ExistingKeys(primaries, context);
             if (settings.existing() == Existing.FAIL) {
-                existing.requireNone(isAnother ? "a copy from another source has" : "no copy has");
+                existing.requireNone(isAnother ? "a copy from another source has" : "no copy has", "");
             }
             register.join(store.records());
             if (settings.existing() == Existing.REPLACE) {
                 existing.announce(settings.listener());
             } else if (settings.existing() == Existing.WIPE) {
+                existing.warnOfWipe();
                 existing.wipe();
             }
             if (isAnother) {

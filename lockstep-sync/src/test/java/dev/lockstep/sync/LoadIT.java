@@ -138,7 +138,7 @@ class LoadIT {
 
     @ParameterizedTest
     @ValueSource(strings = {"noeviction", "allkeys-lru"})
-    void aTargetThatIsTooSmallFailsTheLoad(String policy) {
+    void aTargetThatIsTooSmallIsRefused(String policy) {
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone()
                         .config("appendonly", "no")
@@ -149,7 +149,7 @@ class LoadIT {
 
             assertThatThrownBy(load(target, ServerFolders.snapshot(source))::run)
                     .hasMessageContaining("maxmemory")
-                    .hasMessageContaining("The target holds a part of the data");
+                    .hasMessageContaining("The target is unchanged");
         }
     }
 }

@@ -1,79 +1,93 @@
 package dev.lockstep.sync.internal.apply;
 
-import dev.lockstep.sync.internal.command.AllowedLosses;
 import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.command.SlotCommand;
-import dev.lockstep.sync.internal.command.TargetFit;
 import dev.lockstep.sync.internal.command.Unit;
-import dev.lockstep.sync.internal.command.UnitMapping;
 import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
-import dev.lockstep.sync.internal.rdb.FieldGrace;
-import dev.lockstep.sync.internal.rdb.RdbFormat;
-import dev.lockstep.sync.internal.spool.ArrivalTimes;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.KeyDiffersException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import org.jspecify.annotations.Nullable;
 
 /**
- * Applies the commands of an append-only file to a target, or only checks that it could. Confined to one thread.
+ * Applies the commands of an append-only file to a target, or only rehearses that. Confined to one thread.
  *
- * <p>All expiry times get a grace, since the commands were written when the keys had not expired.
+ * <p>All expiry times are provisional, since the commands were written when the keys had not expired.
  */
 public final class FileCommands implements AutoCloseable {
-    /* No application reads the target yet, and after a failure the caller loads all files again. So this class needs no transactions
+
+    /* No application reads these keys yet, and after a failure the caller loads all files again. So this class needs no transactions
      * and no checkpoints. */
 
     private final TargetNodes primaries;
-    private final RdbFormat format;
-    private final Selection selection;
-    private final Planner planner;
+    private final FilePlanner planner;
     private final CrossSlots crossSlots;
-    private final boolean sends;
+    private final @Nullable Rehearsal rehearsal;
+    private final boolean mayLackKeys;
     private final Map<TargetNode, SnapshotWriter> writers = new HashMap<>();
-    private boolean timedFields;
     private long place;
 
-    /** @param sends false to check only */
-    public FileCommands(TargetNodes primaries, CopyContext context, Selection selection, boolean sends) {
+    /**
+     * @param rehearsal null to send the commands
+     * @param mayLackKeys whether the target may have evicted a key that a command needs
+     */
+    public FileCommands(
+            TargetNodes primaries,
+            CopyContext context,
+            Selection selection,
+            FilePlanner planner,
+            @Nullable Rehearsal rehearsal,
+            boolean mayLackKeys) {
         this.primaries = primaries;
-        this.format = context.targetFormat();
-        this.selection = selection;
-        this.sends = sends;
-        TargetFit fit = new TargetFit(context.shape(), format, new AllowedLosses(context.losses(), context.leftOut()));
-        this.planner = new Planner(fit, selection, context.wallClock(), new ArrivalTimes());
+        this.planner = planner;
+        this.rehearsal = rehearsal;
+        this.mayLackKeys = mayLackKeys;
         this.crossSlots = new CrossSlots(primaries, SlotSets::all, selection, context.libraries());
-        planner.graceful(true);
-    }
-
-    /** Whether a hash field has got a time with {@link FieldGrace}. */
-    public boolean timedFields() {
-        return timedFields;
     }
 
     /**
      * Applies one command of a unit.
      *
+     * @param renamed the command's name at the target; null if it has its own
      * @throws OperatorNeededException if the target cannot do what the command does
      */
-    public void apply(Unit unit, int index) throws RetryLaterException, InterruptedException {
+    public void apply(Unit unit, int index, byte @Nullable [] renamed)
+            throws RetryLaterException, InterruptedException {
         place = unit.from();
-        Plan plan = planner.plan(UnitMapping.of(unit.only(index), selection), (database, command) -> false);
-        for (Plan.Step step : sends ? plan.steps() : List.<Plan.Step>of()) {
+        for (Plan.Step step : planner.plan(unit, index, renamed != null).steps()) {
             if (step instanceof Plan.Step.Local local) {
                 for (Map.Entry<Integer, List<TargetCommand>> slot :
                         local.bySlot().entrySet()) {
-                    send(slot.getKey(), slot.getValue());
+                    for (TargetCommand command : slot.getValue()) {
+                        CommandWords words = planner.timed(command.words());
+                        if (renamed != null && words.is(0, unit.command(index).name())) {
+                            words = words.with(0, renamed);
+                        }
+                        forward(unit, slot.getKey(), command.database(), words);
+                    }
                 }
             } else if (step instanceof Plan.Step.Crossing crossing) {
-                end();
-                crossSlots.apply(crossing, new Parts());
+                cross(crossing);
+            }
+        }
+    }
+
+    private void cross(Plan.Step.Crossing crossing) throws RetryLaterException, InterruptedException {
+        if (rehearsal != null) {
+            rehearsal.crossing(crossing.effect());
+            return;
+        }
+        end();
+        try {
+            crossSlots.apply(crossing, new Parts());
+        } catch (KeyDiffersException e) {
+            if (!mayLackKeys) {
+                throw e;
             }
         }
     }
@@ -81,34 +95,15 @@ public final class FileCommands implements AutoCloseable {
     /** Sends a command as it is. */
     public void forward(Unit unit, int slot, int database, CommandWords words)
             throws RetryLaterException, InterruptedException {
-        if (sends) {
+        if (rehearsal == null) {
             writer(slot).command(unit.from(), database, words);
+        } else {
+            rehearsal.command(slot, database, words);
         }
-    }
-
-    private void send(int slot, List<TargetCommand> commands) throws RetryLaterException, InterruptedException {
-        for (TargetCommand command : commands) {
-            writer(slot).command(place, command.database(), withFieldGrace(command.words()));
-        }
-    }
-
-    private CommandWords withFieldGrace(CommandWords words) {
-        CommandWords graced = words;
-        if (words.is(0, "RESTORE")) {
-            byte[] payload = words.bytes(3);
-            byte[] later = FieldGrace.of(payload, format);
-            graced = later == payload ? words : words.with(3, later);
-        } else if (words.is(0, "HPEXPIREAT") || words.is(0, "HSETEX")) {
-            graced = new SlotCommand(ReplicatedCommand.valueOf(words.name()), words, 0)
-                    .withGrace(FieldGrace.GRACE)
-                    .words();
-        }
-        timedFields |= graced != words;
-        return graced;
     }
 
     private SnapshotWriter writer(int slot) {
-        return writers.computeIfAbsent(primaries.of(slot), SnapshotWriter::new);
+        return writers.computeIfAbsent(primaries.of(slot), primary -> new SnapshotWriter(primary, mayLackKeys));
     }
 
     /** Waits until the target has answered all commands, and selects database 0 again. */

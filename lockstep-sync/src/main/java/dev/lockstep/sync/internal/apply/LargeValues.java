@@ -148,6 +148,27 @@ public final class LargeValues {
         forget(place);
     }
 
+    /** As {@link #put(int, byte[], Conversion, long)}, but sends nothing. */
+    void rehearse(int database, byte[] key, Conversion value, Rehearsal instead)
+            throws IOException, RetryLaterException, InterruptedException {
+        Part place = new Part(database, KeySlot.of(key), selection.sourceSlot(key));
+        byte[] part = ascii(place.name(selection.own()));
+        int slot = route.isSharded() ? place.slot() : 0;
+        instead.brings(0, 0, CommandWords.of("HSET", selection.own().parts(), "field", ""), 0);
+        instead.brings(0, 0, CommandWords.of("HDEL", selection.own().parts(), "field"), 0);
+        instead.brings(slot, database, CommandWords.of("MULTI"), 0);
+        instead.brings(slot, database, CommandWords.of(ascii("UNLINK"), key), 0);
+        instead.brings(slot, database, CommandWords.of(ascii("RENAME"), part, key), 0);
+        try {
+            value.build(
+                    part,
+                    limit(primaryOf(slot)),
+                    words -> instead.brings(slot, database, CommandWords.of(words.toArray(byte[][]::new)), 0));
+        } catch (OperatorNeededException e) {
+            throw SnapshotKeys.named(database, key, e);
+        }
+    }
+
     private static void build(TargetNode primary, byte[] part, Conversion value, long limit)
             throws IOException, RetryLaterException, InterruptedException {
         record Refused(CommandWords command, Reply reply) {}

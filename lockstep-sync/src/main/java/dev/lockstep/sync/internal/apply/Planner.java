@@ -138,7 +138,8 @@ public final class Planner {
             return words.count() == 3
                     && words.begins(1, OWN)
                     && words.is(0, "RENAME")
-                    && !selection.copies(new DatabaseKey(database, words.view(1)));
+                    && !selection.copies(new DatabaseKey(database, words.view(1)))
+                    && selection.copies(new DatabaseKey(database, words.view(2)));
         }
 
         /** Another copy brings values from other slots under own keys. With a mapping, all keys that are left out look like those. */

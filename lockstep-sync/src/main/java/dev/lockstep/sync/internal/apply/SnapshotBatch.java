@@ -10,6 +10,7 @@ import dev.lockstep.sync.internal.server.Reply;
 import io.netty.buffer.ByteBuf;
 import java.util.Arrays;
 import java.util.function.Consumer;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -22,9 +23,12 @@ final class SnapshotBatch implements Consumer<Reply> {
     private static final int STRINGS_TOGETHER = 64;
     private static final int STRING_BYTES = 32 << 10;
     private static final byte[] MSET = ascii("MSET");
+    private static final Pattern LACKS_KEY =
+            Pattern.compile("no such key|^NOGROUP|index out of range|requires the key to exist");
 
     private final TargetNode to;
     private final long from;
+    private final boolean mayLackKeys;
     private long[] places = new long[64];
     private int count;
     private @Nullable ByteBuf bytes;
@@ -39,7 +43,8 @@ final class SnapshotBatch implements Consumer<Reply> {
      * @param from the place of the first key
      * @param room the initial size of the buffer in bytes
      */
-    SnapshotBatch(TargetNode to, long from, int room) {
+    SnapshotBatch(TargetNode to, long from, int room, boolean mayLackKeys) {
+        this.mayLackKeys = mayLackKeys;
         this.to = to;
         this.from = from;
         this.bytes = to.link().buffer(room);
@@ -127,7 +132,8 @@ final class SnapshotBatch implements Consumer<Reply> {
 
     @Override
     public void accept(Reply reply) {
-        if (reply instanceof Reply.Failure failure) {
+        if (reply instanceof Reply.Failure failure
+                && !(mayLackKeys && LACKS_KEY.matcher(failure.text()).find())) {
             to.fail(new TargetNode.Trouble(
                     to.link().node() + " answered: " + failure.text(),
                     !PassingErrors.isPassing(failure),

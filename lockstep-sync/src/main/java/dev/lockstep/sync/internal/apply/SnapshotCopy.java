@@ -9,7 +9,9 @@ import dev.lockstep.sync.internal.rdb.Conversion;
 import dev.lockstep.sync.internal.rdb.CutValue;
 import dev.lockstep.sync.internal.rdb.DumpPayload;
 import dev.lockstep.sync.internal.rdb.FieldGrace;
+import dev.lockstep.sync.internal.rdb.LibraryPayload;
 import dev.lockstep.sync.internal.rdb.Loss;
+import dev.lockstep.sync.internal.rdb.ProvisionalTimes;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.rdb.RdbSplitter;
 import dev.lockstep.sync.internal.rdb.RdbString;
@@ -78,7 +80,8 @@ public final class SnapshotCopy {
 
     private long keys;
     private LongUnaryOperator keyTimes = ExpiryGrace::graced;
-    private boolean gracesFields;
+    private @Nullable ProvisionalTimes fieldTimes;
+    private @Nullable Rehearsal rehearsal;
     private boolean timedFields;
 
     /**
@@ -110,11 +113,16 @@ public final class SnapshotCopy {
      * Replaces the usual expiry times: a grace for keys, and none for fields.
      *
      * @param ofKeys gives the time that is written for a key
-     * @param fieldGrace whether hash fields get a {@link FieldGrace}
+     * @param ofFields null if hash fields get their true times
      */
-    public void times(LongUnaryOperator ofKeys, boolean fieldGrace) {
+    public void times(LongUnaryOperator ofKeys, @Nullable ProvisionalTimes ofFields) {
         keyTimes = ofKeys;
-        gracesFields = fieldGrace;
+        fieldTimes = ofFields;
+    }
+
+    /** Makes {@link #run} take all its decisions, and send no key. */
+    public void rehearse(Rehearsal instead) {
+        rehearsal = instead;
     }
 
     /** Whether a hash field has got a time with {@link FieldGrace}. */
@@ -145,10 +153,14 @@ public final class SnapshotCopy {
                 if (isKey && taken) {
                     RdbString key = splitter.key();
                     taken = watch.present(splitter.db(), ByteBuffer.wrap(key.data(), key.from(), key.length()))
-                            && !SnapshotKeys.isOwn(splitter.db(), key);
+                            && (!SnapshotKeys.isOwn(splitter.db(), key)
+                                    || selection.map().staging().carries(SnapshotKeys.copy(key)));
                 } else if (!isKey) {
                     RdbString code = splitter.value().plain(Integer.MAX_VALUE);
-                    watch.library(code == null ? null : SnapshotKeys.copy(code));
+                    watch.library(
+                            code != null
+                                    ? SnapshotKeys.copy(code)
+                                    : rehearsal != null ? LibraryPayload.code(splitter.value()) : null);
                 }
                 if (taken && splitter.position() > mark) {
                     if (isKey) {
@@ -192,22 +204,39 @@ public final class SnapshotCopy {
         long expireAt = splitter.expireAt() < 0 ? -1 : graced(key, splitter.expireAt());
         SnapshotWriter writer = writer(route.of(slot));
         CutValue value = splitter.value();
-        boolean graces = gracesFields && FieldGrace.concerns(value.type());
-        if (!graces
+        ProvisionalTimes graces = FieldGrace.concerns(value.type()) ? fieldTimes : null;
+        Rehearsal instead = rehearsal;
+        if (graces == null
                 && value.fits(stamp)
                 && (large.isOnePayload(writer.primary(), value.payloadLength())
                         || large.isWorthATry(writer.primary(), value.type()))) {
-            writer.key(database, slot, key, value, stamp, expireAt);
+            if (instead == null) {
+                writer.key(database, slot, key, value, stamp, expireAt);
+            } else {
+                byte[] name = SnapshotKeys.copy(key);
+                boolean isPlain = expireAt < 0 && value.plain(SnapshotWriter.PLAIN_BYTES) != null;
+                instead.value(slot, name, SnapshotKeys.conversion(splitter, target, losses), expireAt);
+                instead.bringsWhole(slot, database, name, isPlain, value.payloadLength());
+            }
             return;
         }
         Conversion conversion = SnapshotKeys.conversion(splitter, target, losses);
         conversion.warnings().forEach(leftOut);
-        if (graces) {
-            Conversion graced = conversion.withFieldGrace();
+        if (graces != null) {
+            Conversion graced = SnapshotKeys.withFieldGrace(splitter, conversion, graces);
             timedFields |= graced != conversion;
             conversion = graced;
         }
-        if (large.isOnePayload(writer.primary(), conversion.length())) {
+        boolean isOnePayload = large.isOnePayload(writer.primary(), conversion.length());
+        if (instead != null) {
+            byte[] name = SnapshotKeys.copy(key);
+            instead.value(slot, name, conversion, expireAt);
+            if (isOnePayload) {
+                instead.bringsWhole(slot, database, name, false, conversion.length());
+            } else {
+                large.rehearse(database, name, conversion, instead);
+            }
+        } else if (isOnePayload) {
             writer.converted(database, value.from(), key, conversion, expireAt);
         } else {
             // The note of the temporary key is in database 0 of the node with slot 0.

@@ -4,8 +4,11 @@ import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.rdb.Conversion;
 import dev.lockstep.sync.internal.rdb.DumpPayload;
+import dev.lockstep.sync.internal.rdb.FieldGrace;
 import dev.lockstep.sync.internal.rdb.Gap;
 import dev.lockstep.sync.internal.rdb.Loss;
+import dev.lockstep.sync.internal.rdb.ModuleData;
+import dev.lockstep.sync.internal.rdb.ProvisionalTimes;
 import dev.lockstep.sync.internal.rdb.RdbDamageException;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.rdb.RdbSplitter;
@@ -20,6 +23,7 @@ import java.util.Arrays;
 import java.util.Set;
 import java.util.function.BiConsumer;
 import java.util.function.BiPredicate;
+import java.util.function.Consumer;
 
 /** Reads the keys of a snapshot from its beginning, without copying them. */
 public final class SnapshotKeys {
@@ -109,6 +113,38 @@ public final class SnapshotKeys {
                     throw named(keys.db(), copy(keys.key()), e);
                 }
             }
+        }
+    }
+
+    /**
+     * Fails at the first value that a load could not even give to a server of the snapshot's own release.
+     *
+     * @param warnings receives what only some targets take
+     */
+    public void checkAlone(ProvisionalTimes fields, Consumer<String> warnings)
+            throws IOException, InterruptedException, RetryLaterException {
+        RdbSplitter keys = walk();
+        while (keys.next() != RdbSplitter.Item.END) {
+            String module = keys.value().moduleType();
+            if (module != null) {
+                warnings.accept("The files have values of the type '" + module + "', so a target needs that module");
+            } else if (FieldGrace.concerns(keys.value().type())) {
+                withFieldGrace(keys, conversion(keys, keys.facts().format(), Set.of()), fields);
+            }
+        }
+        keys.facts().leftOut().forEach(type -> warnings.accept(ModuleData.leftOut(type)));
+    }
+
+    /** The current value with provisional times of its fields. A refusal names the key. */
+    static Conversion withFieldGrace(RdbSplitter at, Conversion value, ProvisionalTimes fields)
+            throws IOException, InterruptedException, RetryLaterException {
+        try {
+            return value.withFieldGrace(fields);
+        } catch (OperatorNeededException e) {
+            throw named(at.db(), copy(at.key()), e);
+        } catch (RdbDamageException e) {
+            throw named(
+                    at.db(), copy(at.key()), new OperatorNeededException("its value is damaged: " + e.getMessage(), e));
         }
     }
 

@@ -23,7 +23,7 @@ final class SnapshotWriter {
 
     private static final int BATCH_BYTES = 256 << 10;
     private static final int CHUNK_BYTES = 256 << 10;
-    private static final int PLAIN_BYTES = 16 << 10;
+    static final int PLAIN_BYTES = 16 << 10;
 
     private static final byte[] RESTORE = ascii("RESTORE");
     private static final byte[] REPLACE = ascii("REPLACE");
@@ -35,11 +35,18 @@ final class SnapshotWriter {
     private static final byte[] RESTORE_TAIL_WITH_TIME = ascii("\r\n$7\r\nREPLACE\r\n$6\r\nABSTTL\r\n");
 
     private final TargetNode primary;
+    private final boolean mayLackKeys;
     private final ArrayDeque<SnapshotBatch> sent = new ArrayDeque<>();
     private @Nullable SnapshotBatch gathering;
     private int selected;
 
     SnapshotWriter(TargetNode primary) {
+        this(primary, false);
+    }
+
+    /** @param mayLackKeys whether it is no failure if a command does not find its key */
+    SnapshotWriter(TargetNode primary, boolean mayLackKeys) {
+        this.mayLackKeys = mayLackKeys;
         this.primary = primary;
     }
 
@@ -183,7 +190,7 @@ final class SnapshotWriter {
     private SnapshotBatch gathered(long place) {
         SnapshotBatch batch = gathering;
         if (batch == null) {
-            batch = new SnapshotBatch(primary, place, BATCH_BYTES + (BATCH_BYTES >> 1));
+            batch = new SnapshotBatch(primary, place, BATCH_BYTES + (BATCH_BYTES >> 1), mayLackKeys);
             gathering = batch;
         }
         return batch;

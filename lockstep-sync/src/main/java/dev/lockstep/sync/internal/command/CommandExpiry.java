@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.command;
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import java.util.OptionalLong;
+import java.util.function.LongUnaryOperator;
 
 /** The expiry time that a command in its {@link PlainForm} sets, in milliseconds since 1970. */
 final class CommandExpiry {
@@ -23,6 +24,12 @@ final class CommandExpiry {
         }
         long at = plain.number(place);
         return at > Long.MAX_VALUE - millis ? plain : plain.with(place, ascii(Long.toString(at + millis)));
+    }
+
+    /** The same command with another time; the same object if it sets none. */
+    static CommandWords changed(ReplicatedCommand command, CommandWords plain, LongUnaryOperator times) {
+        int place = place(command, plain);
+        return place < 0 ? plain : plain.with(place, ascii(Long.toString(times.applyAsLong(plain.number(place)))));
     }
 
     private static int place(ReplicatedCommand command, CommandWords plain) {

@@ -5,6 +5,7 @@ import dev.lockstep.sync.internal.key.Glob;
 import dev.lockstep.sync.internal.key.KeyFilter;
 import dev.lockstep.sync.internal.key.KeyMap;
 import dev.lockstep.sync.internal.key.OwnKeys;
+import dev.lockstep.sync.internal.key.Staging;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.internal.KeySlot;
 import java.io.ByteArrayOutputStream;
@@ -61,6 +62,11 @@ public record Selection(
         return new Selection(databases, keys, map, own, atSource);
     }
 
+    /** The same selection, whose keys may get private names at the target. */
+    public Selection with(Staging staging) {
+        return new Selection(databases, keys, map.with(staging), own, spared);
+    }
+
     public boolean isAll() {
         return databases.isEmpty() && hasWholeDatabases() && map.isNone();
     }
@@ -87,7 +93,7 @@ public record Selection(
             return hasDatabase(database) && means(key);
         }
         byte[] name = map.sourceName(key);
-        return name != null && hasDatabase(database) && keys.takes(name) && !OwnKeys.has(ByteBuffer.wrap(key));
+        return name != null && hasDatabase(database) && takesName(name) && !OwnKeys.has(ByteBuffer.wrap(key));
     }
 
     /** A copy that shares a database must not bring the unfinished values of the copies into its source: a sibling may have their names. */
@@ -117,7 +123,11 @@ public record Selection(
     public boolean takesAtSource(DatabaseKey key) {
         return hasSourceDatabase(key.database())
                 && (spared == null || !spared.test(key))
-                && (map.isNone() ? means(key.bytes()) && !key.isOwn() : keys.takes(key.bytes()));
+                && (map.isNone() ? means(key.bytes()) && !key.isOwn() : takesName(key.bytes()));
+    }
+
+    private boolean takesName(byte[] atSource) {
+        return keys.takes(atSource) || map.staging().carries(atSource);
     }
 
     List<Integer> sourceDatabases(int target) {
@@ -164,7 +174,7 @@ public record Selection(
         if (map.isNone()) {
             return name;
         }
-        if (!keys.takes(name)) {
+        if (!takesName(name)) {
             return NO_NAME;
         }
         String conflict = map.conflict(name);

@@ -89,6 +89,9 @@ public final class UnitMapping {
         if (one == other || (!selection.hasSourceDatabase(one) && !selection.hasSourceDatabase(other))) {
             return NOTHING;
         }
+        if (selection.map().isNearlyNone()) {
+            return words;
+        }
         throw new DivergenceException(
                 "the source swapped the databases " + one + " and " + other + ", and keys are mapped");
     }

@@ -18,8 +18,13 @@ public record KeyFilter(List<Glob> include, List<Glob> exclude) {
         return include.isEmpty() && exclude.isEmpty();
     }
 
-    /** Whether the patterns select a key. */
+    /** Whether the patterns select a key. One that a load is still building counts by its real name. */
     public boolean means(byte[] key) {
+        byte[] real = Staging.realName(key);
+        return real == key ? matches(key) : means(real);
+    }
+
+    private boolean matches(byte[] key) {
         return (include.isEmpty() || include.stream().anyMatch(glob -> glob.matches(key)))
                 && exclude.stream().noneMatch(glob -> glob.matches(key));
     }

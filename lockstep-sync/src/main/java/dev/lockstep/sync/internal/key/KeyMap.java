@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  */
 public final class KeyMap {
 
-    public static final KeyMap NONE = new KeyMap(Map.of(), List.of());
+    public static final KeyMap NONE = new KeyMap(Map.of(), List.of(), Staging.NONE);
 
     public static final String ADVICE =
             "Rename or delete such a key at the source, leave it out with --exclude, or choose another mapping";
@@ -29,6 +29,8 @@ public final class KeyMap {
     private final TreeMap<Integer, Integer> databases;
     /** The longest old prefix first. */
     private final List<Prefix> prefixes;
+
+    private final Staging staging;
 
     @SuppressWarnings("ArrayRecordComponent") // nobody compares prefixes
     private record Prefix(byte[] from, byte[] to) {
@@ -38,7 +40,8 @@ public final class KeyMap {
         }
     }
 
-    private KeyMap(Map<Integer, Integer> databases, List<Prefix> prefixes) {
+    private KeyMap(Map<Integer, Integer> databases, List<Prefix> prefixes, Staging staging) {
+        this.staging = staging;
         this.databases = new TreeMap<>(databases);
         this.prefixes = prefixes;
     }
@@ -56,7 +59,7 @@ public final class KeyMap {
         if (from != to) {
             more.put(from, to);
         }
-        return new KeyMap(more, prefixes);
+        return new KeyMap(more, prefixes, staging);
     }
 
     /**
@@ -86,15 +89,29 @@ public final class KeyMap {
         List<Prefix> more = new ArrayList<>(prefixes);
         more.add(added);
         more.sort(Comparator.comparingInt((Prefix each) -> -each.from().length).thenComparing(Prefix::toString));
-        return new KeyMap(databases, List.copyOf(more));
+        return new KeyMap(databases, List.copyOf(more), staging);
+    }
+
+    /** The same mapping, after which some keys get private names. It cannot be stored in a target. */
+    public KeyMap with(Staging privateNames) {
+        return new KeyMap(databases, prefixes, privateNames);
+    }
+
+    public Staging staging() {
+        return staging;
     }
 
     public boolean isNone() {
-        return databases.isEmpty() && prefixes.isEmpty();
+        return databases.isEmpty() && !renames();
+    }
+
+    /** Whether nearly all keys keep their places: only a few get private names. */
+    public boolean isNearlyNone() {
+        return databases.isEmpty() && prefixes.isEmpty() && !staging.all();
     }
 
     public boolean renames() {
-        return !prefixes.isEmpty();
+        return !prefixes.isEmpty() || !staging.isNone();
     }
 
     /** The source's databases that get other numbers. */
@@ -124,6 +141,10 @@ public final class KeyMap {
 
     /** The target's name for a key of the source. The longest prefix that fits counts. */
     public byte[] name(byte[] source) {
+        return staging.name(source, realName(source));
+    }
+
+    private byte[] realName(byte[] source) {
         for (Prefix prefix : prefixes) {
             if (begins(source, prefix.from())) {
                 return replaced(source, prefix.from(), prefix.to());
@@ -134,22 +155,35 @@ public final class KeyMap {
 
     /** The source's name for a key of the target; null if no key gets this name. */
     public byte @Nullable [] sourceName(byte[] target) {
+        if (staging.isNone()) {
+            return unmapped(target);
+        }
+        byte[] real = Staging.realName(target);
+        byte[] source = staging.carries(real) ? real : unmapped(real);
+        if (source != null && Arrays.equals(name(source), target)) {
+            return source;
+        }
+        source = unmapped(target); // the files may have the private names of an earlier load
+        return source != null && Arrays.equals(name(source), target) ? source : null;
+    }
+
+    private byte @Nullable [] unmapped(byte[] target) {
         byte[] source = target;
         for (Prefix prefix : prefixes) {
             if (begins(target, prefix.to())) {
                 source = replaced(target, prefix.to(), prefix.from());
             }
         }
-        return Arrays.equals(name(source), target) ? source : null;
+        return Arrays.equals(realName(source), target) ? source : null;
     }
 
     /** Why a key of the source cannot have its name at the target, as text for the user; null if it can. */
     public @Nullable String conflict(byte[] source) {
-        byte[] name = name(source);
+        byte[] name = realName(source);
         if (name != source && OwnKeys.has(ByteBuffer.wrap(name))) {
             return "the key '" + brief(source) + "' would become '" + brief(name) + "', a name of the copy's own keys";
         }
-        if (name != source || Arrays.equals(sourceName(name), source)) {
+        if (name != source || Arrays.equals(unmapped(name), source)) {
             return null;
         }
         Prefix taken = prefixes.stream()
@@ -162,7 +196,7 @@ public final class KeyMap {
 
     /** Whether some keys keep their names, while others get new ones. */
     public boolean mayConflict() {
-        return renames() && prefixes.get(prefixes.size() - 1).from().length > 0;
+        return !prefixes.isEmpty() && prefixes.get(prefixes.size() - 1).from().length > 0;
     }
 
     /** Whether the same prefix, or none, is replaced in all keys with this beginning. */

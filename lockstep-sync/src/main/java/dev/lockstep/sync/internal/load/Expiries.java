@@ -4,16 +4,18 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
+import dev.lockstep.sync.internal.key.HashKey;
+import dev.lockstep.sync.internal.key.KeyHashes;
 import dev.lockstep.sync.internal.key.SlotSets;
-import dev.lockstep.sync.internal.outlet.ExpiryGrace;
 import dev.lockstep.sync.internal.outlet.KeyWalk;
 import dev.lockstep.sync.internal.outlet.Sweep;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
-import dev.lockstep.sync.internal.rdb.FieldGrace;
+import dev.lockstep.sync.internal.rdb.ProvisionalTimes;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -30,6 +32,12 @@ final class Expiries {
     private final boolean graced;
     private final LongSupplier wallClock;
     private final OptionalLong then;
+    private final ProvisionalTimes keys = ProvisionalTimes.ofKeys();
+    private final ProvisionalTimes fields = ProvisionalTimes.ofFields();
+
+    /** A scan may return a key or a field twice. These got true times that look provisional, which must not be changed again. */
+    private KeyHashes settled = new KeyHashes(new HashKey(0, 0));
+
     private boolean timedFields;
     private long expired;
     private long later;
@@ -48,14 +56,50 @@ final class Expiries {
         return graced;
     }
 
+    ProvisionalTimes keys() {
+        return keys;
+    }
+
+    ProvisionalTimes fields() {
+        return fields;
+    }
+
+    /** Says that the check has seen all times. */
+    void seal() {
+        keys.seal();
+        fields.seal();
+    }
+
+    /** An attempt to load begins. */
+    void begin(KeyHashes none) {
+        settled = none;
+        expired = 0;
+    }
+
     /** The time that is written for a key of a snapshot. */
     long inSnapshot(long expireAt) {
-        return graced ? ExpiryGrace.graced(expireAt) : finalTime(expireAt);
+        return graced ? keys.of(expireAt) : finalTime(expireAt);
+    }
+
+    boolean hasTimedFields() {
+        return timedFields;
+    }
+
+    /** The time that replaces a provisional one; negative for any other. */
+    private long settledTime(ProvisionalTimes times, int database, byte[] name, long time) {
+        if (!times.covers(time) || settled.contains(database, ByteBuffer.wrap(name))) {
+            return -1;
+        }
+        long written = times.trueTime(time, later);
+        if (times.covers(written)) {
+            settled.add(database, ByteBuffer.wrap(name));
+        }
+        return times == keys ? finalTime(written) : written;
     }
 
     private long finalTime(long expireAt) {
-        expired += expireAt + later <= wallClock.getAsLong() ? 1 : 0;
-        return Math.max(1, expireAt + later);
+        expired += expireAt <= wallClock.getAsLong() ? 1 : 0;
+        return Math.max(1, expireAt);
     }
 
     void noteFields(boolean timed) {
@@ -78,7 +122,10 @@ final class Expiries {
             KeyWalk.Scope all = new KeyWalk.Scope(SlotSets.all(), selection, -1);
             walk(new KeyWalk(primaries, all, KeyWalk.Wanted.ALL, this::settleFields), pulse);
         }
-        walk(new Sweep(primaries, SlotSets.all(), selection).trueTimes(this::finalTime), pulse);
+        walk(
+                new Sweep(primaries, SlotSets.all(), selection)
+                        .times((database, key, time) -> settledTime(keys, database, key, time)),
+                pulse);
     }
 
     private static void walk(KeyWalk walk, Pulse pulse) throws RetryLaterException, InterruptedException {
@@ -88,17 +135,17 @@ final class Expiries {
     }
 
     /** Looks at every hash, since commands may have renamed or copied those that got a grace. */
-    private void settleFields(Replies node, TargetNode primary, int database, List<byte[]> keys)
+    private void settleFields(Replies node, TargetNode primary, int database, List<byte[]> page)
             throws RetryLaterException, InterruptedException {
         List<Reply> types = ask(
                 node,
-                keys.stream().map(key -> CommandWords.of(ascii("TYPE"), key)).toList());
-        List<Page> pages = IntStream.range(0, keys.size())
+                page.stream().map(key -> CommandWords.of(ascii("TYPE"), key)).toList());
+        List<Page> pages = IntStream.range(0, page.size())
                 .filter(i -> "hash".equals(Replies.text(types.get(i))))
-                .mapToObj(i -> new Page(keys.get(i), "0"))
+                .mapToObj(i -> new Page(page.get(i), "0"))
                 .toList();
         while (!pages.isEmpty()) {
-            pages = settlePages(node, pages);
+            pages = settlePages(node, database, pages);
         }
     }
 
@@ -106,7 +153,8 @@ final class Expiries {
     private record Page(byte[] key, String cursor) {}
 
     /** Returns the pages that follow. */
-    private List<Page> settlePages(Replies node, List<Page> pages) throws RetryLaterException, InterruptedException {
+    private List<Page> settlePages(Replies node, int database, List<Page> pages)
+            throws RetryLaterException, InterruptedException {
         List<Reply> scanned = ask(
                 node,
                 pages.stream()
@@ -121,11 +169,11 @@ final class Expiries {
             if (!cursor.equals("0")) {
                 next.add(new Page(pages.get(i).key, cursor));
             }
-            List<Reply> fields = Replies.elements(page.get(1));
+            List<Reply> names = Replies.elements(page.get(1));
             List<byte[]> words = new ArrayList<>(
-                    List.of(ascii("HPEXPIRETIME"), pages.get(i).key, ascii("FIELDS"), ascii("" + fields.size())));
-            fields.forEach(field -> words.add(Objects.requireNonNull(Replies.bytes(field))));
-            if (!fields.isEmpty()) {
+                    List.of(ascii("HPEXPIRETIME"), pages.get(i).key, ascii("FIELDS"), ascii("" + names.size())));
+            names.forEach(field -> words.add(Objects.requireNonNull(Replies.bytes(field))));
+            if (!names.isEmpty()) {
                 questions.add(CommandWords.of(words.toArray(byte[][]::new)));
             }
         }
@@ -134,15 +182,18 @@ final class Expiries {
         for (int i = 0; i < questions.size(); i++) {
             List<Reply> times = Replies.elements(answers.get(i));
             for (int field = 0; field < times.size(); field++) {
-                long time = Replies.number(times.get(field), -1);
-                if (time >= FieldGrace.GRACE) {
+                byte[] key = questions.get(i).bytes(1);
+                byte[] name = questions.get(i).bytes(4 + field);
+                byte[] both = ByteBuffer.allocate(Integer.BYTES + key.length + name.length)
+                        .putInt(key.length)
+                        .put(key)
+                        .put(name)
+                        .array();
+                // Keys have the databases from 0 up, so no field is taken for a key.
+                long time = settledTime(fields, -1 - database, both, Replies.number(times.get(field), -1));
+                if (time >= 0) {
                     changes.add(CommandWords.of(
-                            ascii("HPEXPIREAT"),
-                            questions.get(i).bytes(1),
-                            ascii(Long.toString(time - FieldGrace.GRACE + later)),
-                            ascii("FIELDS"),
-                            ascii("1"),
-                            questions.get(i).bytes(4 + field)));
+                            ascii("HPEXPIREAT"), key, ascii(Long.toString(time)), ascii("FIELDS"), ascii("1"), name));
                 }
             }
         }

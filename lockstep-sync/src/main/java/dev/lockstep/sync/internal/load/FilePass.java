@@ -1,7 +1,9 @@
 package dev.lockstep.sync.internal.load;
 
 import dev.lockstep.sync.internal.apply.FileCommands;
-import dev.lockstep.sync.internal.command.CommandStream;
+import dev.lockstep.sync.internal.apply.FilePlanner;
+import dev.lockstep.sync.internal.command.AllowedLosses;
+import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.command.Unit;
 import dev.lockstep.sync.internal.file.DataFile;
@@ -10,11 +12,8 @@ import dev.lockstep.sync.internal.file.SoundFile;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetRefusedException;
-import dev.lockstep.sync.internal.trouble.DivergenceException;
-import dev.lockstep.sync.internal.trouble.KeyDiffersException;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import dev.lockstep.sync.internal.trouble.SlotsMovedException;
 import dev.lockstep.sync.internal.trouble.StreamStopsException;
 import java.io.IOException;
 import java.util.HashMap;
@@ -27,93 +26,121 @@ final class FilePass {
     /**
      * Where a server's files go.
      *
-     * @param selection the keys that are taken from this server
-     * @param keepsLibraries whether the target's function libraries must stay as they are
-     * @param sends false to check only
+     * @param selection the keys that are taken from this server, and their names
+     * @param rehearsal null to load
+     * @param kept null unless the target's keys are left alone
+     * @param mayLackKeys whether the target may evict keys meanwhile
      */
     record Target(
-            TargetNodes primaries, CopyContext context, Selection selection, boolean keepsLibraries, boolean sends) {
+            TargetNodes primaries,
+            CopyContext context,
+            Selection selection,
+            @Nullable TargetCheck rehearsal,
+            @Nullable KeptKeys kept,
+            boolean mayLackKeys) {}
 
-        /** Whether a change of function libraries in the files is loaded. Warns if not. */
-        boolean takesLibrary() {
-            if (keepsLibraries) {
-                context.leftOut()
-                        .accept(
-                                "The function libraries of the files are left out, because the target has libraries, and the options select or map keys");
-            }
-            return !keepsLibraries;
-        }
-    }
+    /** Ends a check that has met a value which a copy built under its own keys, and that does not load those. */
+    static final class PartsNeeded extends RuntimeException {}
 
     private final Target target;
     private final Expiries expiries;
     private final Pulse pulse;
+    private final CommandNames names;
+    private final FileLibraries libraries = new FileLibraries();
     private final Map<String, byte[]> scripts = new HashMap<>();
 
     FilePass(Target target, Expiries expiries, Pulse pulse) {
         this.target = target;
         this.expiries = expiries;
         this.pulse = pulse;
+        this.names = new CommandNames(target.primaries().records().replies());
     }
 
-    /** @throws OperatorNeededException names the file and the place */
-    void run(SoundData server) throws RetryLaterException, InterruptedException {
+    /**
+     * Returns the function libraries at the end of the files, which it does not load.
+     *
+     * @throws OperatorNeededException names the file and the place
+     */
+    Map<String, byte[]> run(SoundData server) throws RetryLaterException, InterruptedException {
         for (SoundFile file : server.files()) {
-            try {
-                if (file.hasSnapshot()) {
-                    new SnapshotPass(target, expiries, pulse).run(file);
+            if (file.hasSnapshot()) {
+                try {
+                    new SnapshotPass(target, expiries, libraries, pulse).run(file);
+                } catch (IOException e) {
+                    throw DataFile.failure(file.file().path(), e);
                 }
-                commands(file);
-                file.file().rest();
-            } catch (IOException e) {
-                throw DataFile.failure(file.file().path(), e);
             }
+            apply(file);
         }
+        return libraries.codes();
     }
 
-    private void commands(SoundFile file) throws IOException, RetryLaterException, InterruptedException {
-        long at = file.snapshotEnd();
-        try (FileCommands commands =
-                new FileCommands(target.primaries(), target.context(), target.selection(), target.sends())) {
+    private void apply(SoundFile file) throws RetryLaterException, InterruptedException {
+        CopyContext context = target.context();
+        FilePlanner planner = new FilePlanner(
+                context.shape(),
+                context.targetFormat(),
+                new AllowedLosses(context.losses(), context.leftOut()),
+                target.selection(),
+                context.wallClock(),
+                expiries.keys(),
+                expiries.fields());
+        long[] at = {file.snapshotEnd()};
+        try (FileCommands commands = new FileCommands(
+                target.primaries(), context, target.selection(), planner, target.rehearsal(), target.mayLackKeys())) {
             ForeignWrites foreign = new ForeignWrites(target, commands, scripts);
-            CommandStream stream = file.commands();
-            for (Unit unit = stream.next(0); unit != null; unit = stream.next(0)) {
-                for (int i = 0; i < unit.count(); i++) {
-                    boolean isLeftOut = unit.command(i).is(0, "FUNCTION") && !target.takesLibrary();
-                    if (!isLeftOut && !foreign.take(unit, i)) {
-                        commands.apply(unit, i);
-                    }
+            CommandWalk.run(file, (unit, index) -> {
+                try {
+                    apply(unit, index, commands, foreign);
+                } catch (StreamStopsException e) {
+                    throw new OperatorNeededException(
+                            e.reason()
+                                    + (context.selection().isAll()
+                                            ? ""
+                                            : ". If the selection is the cause, load all keys into a spare server, and sync the selected ones from there"));
                 }
-                pulse.advance(unit.to() - at);
-                at = unit.to();
-            }
+                pulse.advance(unit.to() - at[0]);
+                at[0] = unit.to();
+            });
             commands.end();
-            expiries.noteFields(commands.timedFields());
         } catch (TargetRefusedException e) {
-            throw stop(file, e.place() < 0 ? at : e.place(), e.getMessage());
-        } catch (StreamStopsException e) {
-            throw stop(
-                    file,
-                    at,
-                    e.reason()
-                            + (target.context().selection().isAll()
-                                    ? ""
-                                    : ". If the selection is the cause, load all keys into a spare server, and sync the selected ones from there"));
-        } catch (OperatorNeededException | KeyDiffersException e) {
-            throw stop(file, at, e.getMessage());
-        } catch (DivergenceException | SlotsMovedException e) {
-            throw stop(file, at, e.getMessage() + ". Have a server load the files, and use its snapshot");
-        } catch (IndexOutOfBoundsException | IllegalArgumentException | ArithmeticException e) {
-            throw stop(file, at, "its words do not fit its name. Check the file with redis-check-aof");
+            throw CommandWalk.stop(file, e.place() < 0 ? at[0] : e.place(), e.getMessage());
         }
-        if (at < file.end()) {
-            throw stop(file, at, "the file has become shorter. Load a copy that no server writes to");
+        expiries.noteFields(planner.timedFields());
+    }
+
+    private void apply(Unit unit, int index, FileCommands commands, ForeignWrites foreign)
+            throws RetryLaterException, InterruptedException {
+        CommandWords written = unit.command(index);
+        CommandWords words = names.resolved(written);
+        Unit named = words == written ? unit : unit.with(index, words);
+        if (!target.selection().map().staging().parts() && unit.database(index) == 0 && FilePlanner.takesPart(words)) {
+            throw new PartsNeeded();
+        }
+        if (!libraries.take(words) && !swapsStaged(words, commands) && !foreign.take(named, index)) {
+            commands.apply(named, index, words == written ? null : written.bytes(0));
         }
     }
 
-    private static OperatorNeededException stop(SoundFile file, long at, @Nullable String why) {
-        return new OperatorNeededException(
-                "The command after byte " + at + " of " + file.file().path() + " cannot be loaded: "
-                        + String.valueOf(why).replace(". The copy then continues from here", ""));
+    /** SWAPDB itself would also swap the keys that are to be left alone. */
+    private boolean swapsStaged(CommandWords words, FileCommands commands)
+            throws RetryLaterException, InterruptedException {
+        Selection selection = target.selection();
+        if (!words.is(0, "SWAPDB") || !selection.map().staging().all() || selection.spared() != null) {
+            return false;
+        }
+        int one = selection.databaseAtTarget(Math.toIntExact(words.number(1)));
+        int other = selection.databaseAtTarget(Math.toIntExact(words.number(2)));
+        if (one == other || Math.max(one, other) >= target.context().databases()) {
+            return false;
+        }
+        TargetCheck rehearsal = target.rehearsal();
+        if (rehearsal == null) {
+            commands.end();
+            new StagedKeys(target.primaries(), selection.map().staging(), pulse).swap(one, other);
+        } else {
+            rehearsal.onKeys("RENAME KEY", "MOVE 1");
+        }
+        return true;
     }
 }

@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.load;
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.apply.FileCommands;
+import dev.lockstep.sync.internal.apply.Rehearsal;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.SearchCommands;
@@ -31,6 +32,7 @@ import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Passes on the commands of a file whose effect Lockstep does not know: those of modules, and the scripts that servers before 7.0
@@ -43,7 +45,7 @@ final class ForeignWrites {
     private final CopyContext context;
     private final Selection selection;
     private final FileCommands commands;
-    private final boolean sends;
+    private final @Nullable Rehearsal rehearsal;
     private final Map<String, byte[]> scripts;
     /** The name and the number of words of commands whose only key is their first argument. */
     private final Set<String> simple = new HashSet<>();
@@ -53,7 +55,7 @@ final class ForeignWrites {
         this.primaries = target.primaries();
         this.context = target.context();
         this.selection = target.selection();
-        this.sends = target.sends();
+        this.rehearsal = target.rehearsal();
         this.commands = commands;
         this.scripts = scripts;
     }
@@ -70,9 +72,9 @@ final class ForeignWrites {
         CommandWords words = unit.command(index);
         ReplicatedCommand command = ReplicatedCommand.of(words);
         if (command == ReplicatedCommand.SCRIPT_LOAD) {
-            remember(words.bytes(2));
+            remember(scripts, words.bytes(2));
         } else if (command == ReplicatedCommand.EVAL || command == ReplicatedCommand.EVALSHA) {
-            script(unit.database(index), command == ReplicatedCommand.EVAL ? words : withBody(words));
+            script(unit.database(index), command == ReplicatedCommand.EVAL ? words : withBody(scripts, words));
         } else if (command != null) {
             return false;
         } else if (selection.hasSourceDatabase(unit.database(index))) {
@@ -88,10 +90,40 @@ final class ForeignWrites {
             context.leftOut().accept(SearchCommands.leftOut(search));
             return;
         }
-        int slot = slot(database, words, keys(words));
+        List<byte[]> keys = keys(words);
+        int slot = slot(database, words, keys);
         if (slot >= 0) {
-            commands.forward(unit, slot, selection.databaseAtTarget(database), words);
+            commands.forward(unit, slot, selection.databaseAtTarget(database), staged(words, keys));
         }
+    }
+
+    /** The same command with the private names of its keys, if they have any. */
+    private CommandWords staged(CommandWords words, List<byte[]> keys) {
+        if (keepNames(keys)) {
+            return words;
+        }
+        int[] places = IntStream.range(
+                        1, keys.size() == 1 && Arrays.equals(keys.get(0), words.bytes(1)) ? 2 : words.count())
+                .filter(place -> keys.stream().anyMatch(key -> Arrays.equals(key, words.bytes(place))))
+                .toArray();
+        if (places.length != keys.size()) {
+            throw needsRealNames(words);
+        }
+        CommandWords renamed = words;
+        for (int place : places) {
+            renamed = renamed.with(place, selection.nameAtTarget(words.bytes(place)));
+        }
+        return renamed;
+    }
+
+    private boolean keepNames(List<byte[]> keys) {
+        return !selection.map().staging().all()
+                && keys.stream().allMatch(key -> Arrays.equals(selection.nameAtTarget(key), key));
+    }
+
+    private static OperatorNeededException needsRealNames(CommandWords words) {
+        return new OperatorNeededException(words.name() + " cannot run on the private names that this load needs."
+                + " Load the files into a spare server, and use its snapshot");
     }
 
     private List<byte[]> keys(CommandWords words) throws RetryLaterException, InterruptedException {
@@ -108,7 +140,8 @@ final class ForeignWrites {
         if (keys.isEmpty()) {
             byte[] name = words.bytes(0);
             throw new OperatorNeededException("the target does not know '" + KeyText.brief(name, 0, name.length)
-                    + "' as a command on keys. If it is a module's, load that module at the target");
+                    + "' as a command on keys. If the source has renamed a command to this, give the target the same"
+                    + " rename-command. If it is a module's, load that module at the target");
         }
         if (keys.size() == 1 && Arrays.equals(keys.get(0), words.bytes(1))) {
             simple.add(form);
@@ -124,7 +157,7 @@ final class ForeignWrites {
         if (!selection.hasSourceDatabase(database) || (taken == 0 && !keys.isEmpty())) {
             return -1;
         }
-        if (taken < keys.size() || selection.map().renames() || (keys.isEmpty() && !selection.isAll())) {
+        if (taken < keys.size() || context.selection().map().renames() || (keys.isEmpty() && !selection.isAll())) {
             throw new OperatorNeededException(words.name() + " may write keys that are left out or renamed."
                     + " Load this file alone and whole into a single server, and copy from there");
         }
@@ -142,15 +175,20 @@ final class ForeignWrites {
 
     /** A script that failed after it had written is in the file too, so its failure does not end the load. */
     private void script(int database, CommandWords words) throws RetryLaterException, InterruptedException {
-        remember(words.bytes(1));
+        remember(scripts, words.bytes(1));
         int slot = slot(database, words, keysOfScript(words));
         if (slot < 0) {
             return;
         }
+        if (!keepNames(keysOfScript(words))) {
+            throw needsRealNames(words);
+        }
         context.leftOut()
                 .accept(
                         "The files have scripts, which run again at the target. Expiry times that they set count from now");
-        if (sends) {
+        if (rehearsal != null) {
+            rehearsal.command(slot, selection.databaseAtTarget(database), words);
+        } else {
             commands.end();
             Replies node = primaries.of(slot).replies();
             node.enter(selection.databaseAtTarget(database));
@@ -165,7 +203,7 @@ final class ForeignWrites {
     }
 
     /** Another node of the target may have got the script's body. */
-    private CommandWords withBody(CommandWords evalsha) {
+    static CommandWords withBody(Map<String, byte[]> scripts, CommandWords evalsha) {
         byte[] body = scripts.get(evalsha.text(1).toLowerCase(Locale.ROOT));
         if (body == null) {
             throw new OperatorNeededException("EVALSHA calls a script that no earlier command has. Have a server load"
@@ -174,7 +212,7 @@ final class ForeignWrites {
         return evalsha.with(0, ascii("EVAL")).with(1, body);
     }
 
-    private void remember(byte[] script) {
+    static void remember(Map<String, byte[]> scripts, byte[] script) {
         try {
             scripts.put(
                     HexFormat.of().formatHex(MessageDigest.getInstance("SHA-1").digest(script)), script);

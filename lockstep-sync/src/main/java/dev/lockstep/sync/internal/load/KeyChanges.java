@@ -26,7 +26,8 @@ interface KeyChanges {
     /** @param database -1 for all */
     default void flushed(int database) {}
 
-    default void read(SoundData server, Pulse pulse) throws RetryLaterException, InterruptedException {
+    default void read(SoundData server, CommandNames names, Pulse pulse)
+            throws RetryLaterException, InterruptedException {
         for (SoundFile file : server.files()) {
             try {
                 if (file.hasSnapshot()) {
@@ -36,7 +37,7 @@ interface KeyChanges {
                 CommandStream stream = file.commands();
                 for (Unit unit = stream.next(0); unit != null; unit = stream.next(0)) {
                     for (int i = 0; i < unit.count(); i++) {
-                        command(unit.database(i), unit.command(i));
+                        command(unit.database(i), names.resolved(unit.command(i)));
                     }
                     pulse.advance(0);
                 }

@@ -34,7 +34,8 @@ final class KeyOwners {
     }
 
     /** @throws OperatorNeededException if two servers hold the same key */
-    void read(List<SoundData> servers, Pulse pulse) throws RetryLaterException, InterruptedException {
+    void read(List<SoundData> servers, CommandNames names, Pulse pulse)
+            throws RetryLaterException, InterruptedException {
         long keys = servers.stream().mapToLong(SoundData::keys).sum();
         if (keys * BYTES_PER_KEY > Runtime.getRuntime().maxMemory()) {
             throw new OperatorNeededException(
@@ -44,14 +45,14 @@ final class KeyOwners {
         }
         for (SoundData server : servers) {
             Held its = new Held();
-            its.read(server, pulse);
+            its.read(server, names, pulse);
             boolean repeats = false;
             for (KeyHashes database : its.byDatabase.values()) {
                 repeats |= !all.addAll(database);
             }
             if (repeats) {
                 KeyChanges search = key -> refuseIfRepeated(server, its, key);
-                search.read(server, pulse);
+                search.read(server, names, pulse);
             }
             held.put(server, its);
         }

@@ -14,6 +14,7 @@ import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.io.IOException;
 import java.nio.ByteBuffer;
+import org.jspecify.annotations.Nullable;
 
 /** The part of a {@link FilePass} that concerns one snapshot. Confined to one thread. */
 final class SnapshotPass implements SnapshotCopy.Watch {
@@ -21,10 +22,12 @@ final class SnapshotPass implements SnapshotCopy.Watch {
     private final FilePass.Target target;
     private final CopyContext context;
     private final Expiries expiries;
+    private final FileLibraries libraries;
     private final Pulse pulse;
     private long at;
 
-    SnapshotPass(FilePass.Target target, Expiries expiries, Pulse pulse) {
+    SnapshotPass(FilePass.Target target, Expiries expiries, FileLibraries libraries, Pulse pulse) {
+        this.libraries = libraries;
         this.target = target;
         this.context = target.context();
         this.expiries = expiries;
@@ -34,11 +37,10 @@ final class SnapshotPass implements SnapshotCopy.Watch {
     void run(SoundFile file) throws IOException, RetryLaterException, InterruptedException {
         SnapshotKeys keys = new SnapshotKeys(file.snapshot());
         try {
-            if (target.sends()) {
-                load(file.snapshot());
-            } else {
-                check(keys);
+            if (target.rehearsal() != null) {
+                tryModules(keys);
             }
+            copy(file.snapshot());
             marked(file.snapshotEnd());
         } catch (TargetRefusedException e) {
             throw new OperatorNeededException(
@@ -50,20 +52,8 @@ final class SnapshotPass implements SnapshotCopy.Watch {
         }
     }
 
-    private void check(SnapshotKeys keys) throws IOException, RetryLaterException, InterruptedException {
+    private void tryModules(SnapshotKeys keys) throws IOException, RetryLaterException, InterruptedException {
         Selection selection = target.selection();
-        keys.forEach((database, name) -> {
-            DatabaseKey key = new DatabaseKey(database, name);
-            boolean mayNotFit =
-                    database >= context.databases() || !selection.map().isNone();
-            if (mayNotFit
-                    && selection.takesAtSource(key)
-                    && selection.atTarget(key).database() >= context.databases()) {
-                throw new OperatorNeededException("The " + key + " has no place: the target has only "
-                        + (context.databases() == 1 ? "database 0" : context.databases() + " databases")
-                        + ". Choose with --databases and --map-database");
-            }
-        });
         keys.requireEachCrosses(
                 context.targetFormat(),
                 new ModuleTrial(target.primaries(), selection),
@@ -71,7 +61,7 @@ final class SnapshotPass implements SnapshotCopy.Watch {
                 (database, key) -> selection.takesAtSource(DatabaseKey.of(database, key)));
     }
 
-    private void load(SnapshotBytes snapshot) throws IOException, RetryLaterException, InterruptedException {
+    private void copy(SnapshotBytes snapshot) throws IOException, RetryLaterException, InterruptedException {
         SnapshotCopy copy = new SnapshotCopy(
                 snapshot,
                 target.primaries(),
@@ -80,20 +70,41 @@ final class SnapshotPass implements SnapshotCopy.Watch {
                 target.selection(),
                 context.losses(),
                 context.leftOut());
-        copy.times(expiries::inSnapshot, expiries.areGraced());
+        copy.times(expiries::inSnapshot, expiries.areGraced() ? expiries.fields() : null);
+        TargetCheck rehearsal = target.rehearsal();
+        if (rehearsal != null) {
+            copy.rehearse(rehearsal);
+        }
         copy.run(0, this);
+        if (rehearsal != null) {
+            rehearsal.sourceUsed(copy.facts().number("used-mem", 0));
+        }
         expiries.noteFields(copy.timedFields());
         copy.facts().leftOut().forEach(type -> context.leftOut().accept(ModuleData.leftOut(type)));
     }
 
     @Override
-    public boolean present(int database, ByteBuffer key) {
-        return true;
+    public boolean present(int database, ByteBuffer name) {
+        DatabaseKey key = new DatabaseKey(database, name);
+        if (target.selection().databaseAtTarget(database) >= context.databases() && !key.isOwn()) {
+            throw new OperatorNeededException("The " + key + " has no place: the target has only "
+                    + (context.databases() == 1 ? "database 0" : context.databases() + " databases")
+                    + ". Choose with --databases and --map-database");
+        }
+        KeptKeys kept = target.kept();
+        return kept == null || !kept.skips(key);
+    }
+
+    @Override
+    public void library(byte @Nullable [] code) {
+        if (code != null) {
+            libraries.add(code);
+        }
     }
 
     @Override
     public boolean takesLibrary() {
-        return target.takesLibrary();
+        return false;
     }
 
     @Override

@@ -4,38 +4,59 @@ import dev.lockstep.sync.internal.apply.LargeValues;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.file.SoundData;
+import dev.lockstep.sync.internal.key.Staging;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
-import dev.lockstep.sync.internal.server.Replies;
-import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.KeySlot;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
-import java.util.OptionalLong;
+import org.jspecify.annotations.Nullable;
 
-/** Checks and loads the sound data of some servers, one after another, into a target without their keys. Confined to one thread. */
+/** Checks and loads the sound data of some servers, one after another, into a target. Confined to one thread. */
 public final class TargetLoad {
 
+    /* The check is a rehearsal: the same code reads the same files and takes the same decisions, and only sends nothing. */
+
     private static final CommandWords INFO = CommandWords.of("INFO");
+    private static final long LOOK_MILLIS = 50;
+    private static final Duration FREEING = Duration.ofMinutes(1);
 
     private final CopyContext context;
     private final List<SoundData> servers;
+    private final LoadChoices choices;
     private final boolean hasCommands;
     private final Map<SoundData, Selection> selections = new HashMap<>();
-    private boolean keepsLibraries;
+    private final Expiries expiries;
+    private final LibraryLoad libraries;
+    private Staging staging = Staging.NONE;
+    private @Nullable KeptKeys kept;
 
-    public TargetLoad(CopyContext context, List<SoundData> servers) {
+    public TargetLoad(CopyContext context, List<SoundData> servers, LoadChoices choices) {
         this.context = context;
         this.servers = servers;
+        this.choices = choices;
         this.hasCommands = servers.stream().anyMatch(server -> server.commands() > 0);
+        this.expiries = new Expiries(hasCommands, choices.then(), context.wallClock());
+        this.libraries = new LibraryLoad(context, choices.present());
+    }
+
+    /**
+     * Takes those decisions of {@link #check} that need no target.
+     *
+     * @param server its files have been read
+     */
+    public static Findings checkAlone(SoundData server, Pulse pulse) throws InterruptedException {
+        return new AloneCheck().run(server, pulse);
     }
 
     /**
@@ -44,12 +65,39 @@ public final class TargetLoad {
      * @throws OperatorNeededException if the target cannot take something, or two servers hold the same key
      */
     public void check(TargetNodes primaries, Pulse pulse) throws RetryLaterException, InterruptedException {
-        // Applications may be using such a target, and must not get the code of an earlier time.
-        keepsLibraries = !context.selection().isAll() && hasLibraries(primaries);
+        CommandNames names = new CommandNames(primaries.records().replies());
+        BitSet shared = select(names, pulse);
+        staging = new Staging(primaries.isSharded(), choices.present() == LoadChoices.Present.KEPT, shared, false);
+        if (staging.all()) {
+            kept = new KeptKeys(context);
+            kept.read(primaries, servers, names, pulse);
+        }
+        try {
+            rehearse(primaries, pulse);
+        } catch (FilePass.PartsNeeded e) {
+            staging = staging.withParts();
+            rehearse(primaries, bytes -> pulse.advance(0));
+        }
+        expiries.seal();
+    }
+
+    /** Decides which keys are taken from each server, and returns the slots that several shards have keys of. */
+    private BitSet select(CommandNames names, Pulse pulse) throws RetryLaterException, InterruptedException {
+        BitSet taken = new BitSet();
+        BitSet shared = new BitSet();
+        boolean haveSlots = true;
+        for (SoundData server : servers) {
+            BitSet slots = server.server().slots();
+            haveSlots &= slots != null;
+            if (slots != null) {
+                slots.stream().filter(taken::get).forEach(shared::set);
+                taken.or(slots);
+            }
+        }
         KeyOwners owners = new KeyOwners(context);
-        boolean mayMeet = servers.size() > 1 && !haveOwnSlots();
+        boolean mayMeet = servers.size() > 1 && !(haveSlots && (shared.isEmpty() || choices.areOneSource()));
         if (mayMeet) {
-            owners.read(servers, pulse);
+            owners.read(servers, names, pulse);
         }
         for (SoundData server : servers) {
             BitSet slots = server.server().slots();
@@ -61,64 +109,106 @@ public final class TargetLoad {
             }
             selections.put(server, selection);
         }
-        pass(primaries, false, new Expiries(hasCommands, OptionalLong.empty(), context.wallClock()), pulse);
+        return mayMeet ? new BitSet() : shared;
     }
 
-    private static boolean hasLibraries(TargetNodes primaries) throws RetryLaterException, InterruptedException {
-        Reply libraries = primaries.records().replies().askOrError(CommandWords.of("FUNCTION", "LIST"));
-        return libraries instanceof Reply.Failure failure
-                ? failure.is("NOPERM")
-                : !Replies.elements(libraries).isEmpty();
-    }
-
-    /** Whether the servers are the shards of one backup. */
-    private boolean haveOwnSlots() {
-        BitSet taken = new BitSet();
+    private void rehearse(TargetNodes primaries, Pulse pulse) throws RetryLaterException, InterruptedException {
+        TargetCheck check = new TargetCheck(primaries, context, choices);
+        List<Map<String, byte[]>> codes = new ArrayList<>();
         for (SoundData server : servers) {
-            BitSet slots = server.server().slots();
-            if (slots == null || slots.intersects(taken)) {
-                return false;
-            }
-            taken.or(slots);
+            codes.add(pass(primaries, server, check, pulse));
         }
-        return true;
+        if (staging.all() || !staging.shared().isEmpty()) {
+            check.onKeys("RENAMENX KEY");
+        }
+        if (!staging.shared().isEmpty()) {
+            check.onKeys("RENAME KEY");
+        }
+        check.end(expiries, !staging.isNone());
+        libraries.check(primaries, codes);
     }
 
-    /**
-     * @param then a time in the past, if each key is to have as long to live as it had at that time
-     * @return how many keys had expired
-     */
-    public long load(TargetNodes primaries, OptionalLong then, Pulse pulse)
+    private Map<String, byte[]> pass(TargetNodes primaries, SoundData server, @Nullable TargetCheck check, Pulse pulse)
             throws RetryLaterException, InterruptedException {
+        Selection selection = Objects.requireNonNull(selections.get(server)).with(staging);
+        return new FilePass(
+                        new FilePass.Target(primaries, context, selection, check, kept, choices.allowsEviction()),
+                        expiries,
+                        pulse)
+                .run(server);
+    }
+
+    /** Returns how many keys had expired. */
+    public long load(TargetNodes primaries, Pulse pulse) throws RetryLaterException, InterruptedException {
+        awaitFreeing(primaries, pulse);
         long evicted = evicted(primaries);
-        new LargeValues(primaries, context.selection()).removeLeftovers(slot -> true);
-        Expiries expiries = new Expiries(hasCommands, then, context.wallClock());
+        removeLeftovers(primaries, pulse);
+        expiries.begin(context.noneMet());
+        if (kept != null) {
+            kept.takeSkipped();
+        }
+        libraries.load(primaries);
+        StagedKeys staged = new StagedKeys(primaries, staging, pulse);
         try {
-            pass(primaries, true, expiries, pulse);
+            for (SoundData server : servers) {
+                pass(primaries, server, null, pulse);
+                if (staging.parts() || !staging.shared().isEmpty()) {
+                    BitSet importing = server.server().importing();
+                    staged.endShard(name -> importing.get(context.selection().sourceSlot(name)));
+                }
+            }
         } catch (OperatorNeededException e) {
-            requireNoEviction(primaries, evicted); // a command may have failed on a key that was evicted
+            judgeEvictions(primaries, evicted); // a command may have failed on a key that was evicted
             throw e;
         }
-        expiries.settle(primaries, context.selection(), pulse);
-        requireNoEviction(primaries, evicted);
+        expiries.settle(primaries, context.selection().with(staging.afterShards()), pulse);
+        judgeEvictions(primaries, evicted);
+        if (kept != null) {
+            long left = kept.takeSkipped() + staged.publish(kept::had);
+            if (left > 0) {
+                context.leftOut()
+                        .accept(String.format(
+                                Locale.ROOT,
+                                "%,d keys of the files were not loaded, because the target has its own (--existing keep)",
+                                left));
+            }
+        }
         return expiries.expired();
     }
 
-    private void pass(TargetNodes primaries, boolean sends, Expiries expiries, Pulse pulse)
-            throws RetryLaterException, InterruptedException {
-        for (SoundData server : servers) {
-            Selection selection = Objects.requireNonNull(selections.get(server));
-            new FilePass(new FilePass.Target(primaries, context, selection, keepsLibraries, sends), expiries, pulse)
-                    .run(server);
+    /** Removes the keys that this load, or an earlier one, has left under private names. */
+    public void removeLeftovers(TargetNodes primaries, Pulse pulse) throws RetryLaterException, InterruptedException {
+        new LargeValues(primaries, context.selection()).removeLeftovers(slot -> true);
+        if (!staging.isNone()) {
+            new StagedKeys(primaries, staging, pulse).remove();
         }
     }
 
-    private static void requireNoEviction(TargetNodes primaries, long before)
-            throws RetryLaterException, InterruptedException {
+    /** A server frees removed keys in the background, and until then they count for its maxmemory. */
+    private void awaitFreeing(TargetNodes primaries, Pulse pulse) throws RetryLaterException, InterruptedException {
+        long since = context.now();
+        while (choices.present() != LoadChoices.Present.KEPT
+                && context.now() - since < FREEING.toNanos()
+                && facts(primaries).stream()
+                        .anyMatch(server ->
+                                server.number("maxmemory") > 0 && server.number("lazyfree_pending_objects") > 0)) {
+            pulse.advance(0);
+            Thread.sleep(LOOK_MILLIS);
+        }
+    }
+
+    private void judgeEvictions(TargetNodes primaries, long before) throws RetryLaterException, InterruptedException {
         long evicted = evicted(primaries) - before;
+        String what = "The target has evicted " + evicted + " keys during the load";
+        if (evicted > 0 && !choices.allowsEviction()) {
+            throw new OperatorNeededException(what + ". Raise its maxmemory, or use --allow-eviction for a cache");
+        }
         if (evicted > 0) {
-            throw new OperatorNeededException(
-                    "The target has evicted " + evicted + " keys during the load. Raise its maxmemory");
+            context.leftOut()
+                    .accept(what
+                            + (hasCommands
+                                    ? ". A key that the files write again after its eviction has only those later writes"
+                                    : ""));
         }
     }
 

@@ -95,6 +95,11 @@ public final class CopyContext {
         return TargetNodes.open(target.owners().get(0), this);
     }
 
+    /** A further connection to a node, for questions that spoil it. */
+    public TargetNode connectAside(TargetNode primary) throws RetryLaterException, InterruptedException {
+        return TargetNodes.open(primary.node(), this);
+    }
+
     TargetNode unconnected(NodeAddress node) {
         return new TargetNode(node, UNANSWERED_BYTES, clock, patience, options.throttle());
     }

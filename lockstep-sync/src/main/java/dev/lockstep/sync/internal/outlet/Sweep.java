@@ -20,7 +20,6 @@ import java.util.BitSet;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.IntPredicate;
-import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -112,25 +111,35 @@ public final class Sweep {
 
     /** Removes the {@link ExpiryGrace#GRACE grace} from expiry times, page by page. */
     public KeyWalk trueTimes() throws RetryLaterException, InterruptedException {
-        return trueTimes(LongUnaryOperator.identity());
+        return times(Sweep::withoutGrace);
     }
 
-    /** @param written gives the time that is written for a true one */
-    public KeyWalk trueTimes(LongUnaryOperator written) throws RetryLaterException, InterruptedException {
+    /** Decides on the expiry time of a key. */
+    public interface Times {
+        /** The time to write in place of this one; negative to leave it. */
+        long of(int database, byte[] key, long time);
+    }
+
+    private static long withoutGrace(int database, byte[] key, long time) {
+        return ExpiryGrace.isGraced(time) ? ExpiryGrace.trueTime(time) : -1;
+    }
+
+    /** Changes expiry times, page by page. A key may come more than once. */
+    public KeyWalk times(Times written) throws RetryLaterException, InterruptedException {
         return new KeyWalk(
                 primaries,
                 new KeyWalk.Scope(slots, selection, -1),
                 KeyWalk.Wanted.EXPIRING,
-                (node, primary, database, keys) -> trueTimes(node, primary, keys, written));
+                (node, primary, database, keys) -> times(node, primary, database, keys, written));
     }
 
     /** Removes the grace from some keys in the selected database of one node. */
     static void trueTimes(Replies node, TargetNode primary, List<byte[]> keys)
             throws RetryLaterException, InterruptedException {
-        trueTimes(node, primary, keys, LongUnaryOperator.identity());
+        times(node, primary, -1, keys, Sweep::withoutGrace);
     }
 
-    private static void trueTimes(Replies node, TargetNode primary, List<byte[]> keys, LongUnaryOperator written)
+    private static void times(Replies node, TargetNode primary, int database, List<byte[]> keys, Times written)
             throws RetryLaterException, InterruptedException {
         if (keys.isEmpty()) {
             return;
@@ -143,9 +152,10 @@ public final class Sweep {
         List<byte[]> graced = new ArrayList<>();
         List<byte[]> late = new ArrayList<>();
         for (int i = 0; i < times.length; i++) {
-            if (ExpiryGrace.isGraced(times[i])) {
+            long time = written.of(database, keys.get(i), times[i]);
+            if (time >= 0) {
                 graced.add(keys.get(i));
-                late.add(number(written.applyAsLong(ExpiryGrace.trueTime(times[i]))));
+                late.add(number(time));
             }
         }
         call(primary, graced, PEXPIREAT, late, reply -> {});

@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.rdb;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.io.IOException;
 import java.util.Set;
+import java.util.function.LongUnaryOperator;
 
 /** The bytes of a payload between its type and its version, for one value in one form. */
 interface Body {
@@ -22,7 +23,9 @@ interface Body {
         } else if (as.isStream()) {
             return StreamBody.whole(value, as);
         }
-        return value.type() == RdbType.BITMAP ? new BitmapBody(value) : new CollectionBody(value, as, 0);
+        return value.type() == RdbType.BITMAP
+                ? new BitmapBody(value)
+                : new CollectionBody(value, as, LongUnaryOperator.identity());
     }
 
     /** The value as it is. */

@@ -6,6 +6,7 @@ import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.io.IOException;
 import java.util.Set;
+import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
 /** Rewrites a list, set, sorted set or hash as a count and its elements. It holds one element in memory at a time. */
@@ -18,7 +19,7 @@ final class CollectionBody implements Body {
 
     private final StoredValue value;
     private final RdbType as;
-    private final long delay;
+    private final LongUnaryOperator times;
     private final long length;
     private long count;
     private long earliest = Long.MAX_VALUE;
@@ -27,11 +28,11 @@ final class CollectionBody implements Body {
     /**
      * Reads the value once, since the count and the earliest time stand before the elements.
      *
-     * @param delay how many milliseconds later each element is to expire
+     * @param times gives the expiry time that is written for an element
      */
-    CollectionBody(StoredValue value, RdbType as, long delay)
+    CollectionBody(StoredValue value, RdbType as, LongUnaryOperator times)
             throws IOException, InterruptedException, RetryLaterException {
-        this.delay = delay;
+        this.times = times;
         this.value = value;
         this.as = as;
         PayloadOutput counted = PayloadOutput.counting();
@@ -55,8 +56,8 @@ final class CollectionBody implements Body {
     private void read(Elements.Receiver receiver) throws IOException, InterruptedException, RetryLaterException {
         Elements.of(
                 value,
-                (name, its, expireAt) ->
-                        receiver.element(name, its, expireAt == Elements.NEVER ? expireAt : expireAt + delay));
+                (name, its, expireAt) -> receiver.element(
+                        name, its, expireAt == Elements.NEVER ? expireAt : times.applyAsLong(expireAt)));
     }
 
     private boolean hasTimesOfRedis() {

@@ -7,6 +7,7 @@ import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.function.LongUnaryOperator;
 import java.util.stream.Collectors;
 
 /**
@@ -29,7 +30,7 @@ public final class Conversion {
     private final RdbType as;
     private final KeyMarks marks;
     private final Body body;
-    private long fieldDelay;
+    private LongUnaryOperator fieldTimes = LongUnaryOperator.identity();
 
     private Conversion(StoredValue value, RdbFormat target, RdbType as, Body body) {
         this.value = value;
@@ -88,13 +89,14 @@ public final class Conversion {
     }
 
     /** The same value with {@link FieldGrace}; this object if the target gets no times of fields. */
-    public Conversion withFieldGrace() throws IOException, InterruptedException, RetryLaterException {
+    public Conversion withFieldGrace(ProvisionalTimes times)
+            throws IOException, InterruptedException, RetryLaterException {
         if (!FieldGrace.concerns(as)) {
             return this;
         }
         RdbType form = as == RdbType.HASH_LISTPACK_EX ? RdbType.HASH_METADATA : as;
-        Conversion graced = new Conversion(value, target, form, new CollectionBody(value, form, FieldGrace.GRACE));
-        graced.fieldDelay = FieldGrace.GRACE;
+        Conversion graced = new Conversion(value, target, form, new CollectionBody(value, form, times::of));
+        graced.fieldTimes = times::of;
         return graced;
     }
 
@@ -106,6 +108,10 @@ public final class Conversion {
             warnings.add(UNBLESSED);
         }
         return warnings;
+    }
+
+    public ValueSize size() throws IOException, InterruptedException, RetryLaterException {
+        return ValueSize.of(value, target);
     }
 
     /** How many bytes the payload has. */
@@ -154,7 +160,7 @@ public final class Conversion {
                 }
                 builder.stream(groups.bytes(), as.has(RdbType.STREAM_2));
             } else {
-                builder.collection(body.losses().isEmpty(), fieldDelay);
+                builder.collection(body.losses().isEmpty(), fieldTimes);
             }
         } catch (RdbDamageException e) {
             throw e.in("in " + value.type());

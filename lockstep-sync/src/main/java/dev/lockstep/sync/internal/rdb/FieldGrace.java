@@ -2,11 +2,8 @@ package dev.lockstep.sync.internal.rdb;
 
 import java.util.Set;
 
-/** Makes the expiry times of hash fields late, as {@code ExpiryGrace} does those of keys. Redis takes times below 2^46 only. */
+/** Gives the fields of hashes {@link ProvisionalTimes}. */
 public final class FieldGrace {
-
-    /** Milliseconds: 1,100 years. */
-    public static final long GRACE = 1L << 45;
 
     private FieldGrace() {}
 
@@ -16,14 +13,14 @@ public final class FieldGrace {
     }
 
     /** The same payload with grace; the same array if none of its fields can expire. The target must read it as it is. */
-    public static byte[] of(byte[] payload, RdbFormat target) {
+    public static byte[] of(byte[] payload, RdbFormat target, ProvisionalTimes times) {
         RdbType type = RdbType.of(Byte.toUnsignedInt(payload[0]), RdbFormat.ofPayload(payload));
         return type == null || !concerns(type)
                 ? payload
                 : DumpPayload.reading(
                         payload,
                         () -> DumpPayload.conversion(payload, target, Set.of())
-                                .withFieldGrace()
+                                .withFieldGrace(times)
                                 .bytes());
     }
 }

@@ -8,6 +8,7 @@ import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.function.LongUnaryOperator;
 
 /** Turns a value that is too large for one payload into the commands that build it. Not thread-safe. */
 final class ValueCommands {
@@ -34,9 +35,10 @@ final class ValueCommands {
 
     /**
      * @param timed whether the target lets elements expire
-     * @param delay how many milliseconds later each is to expire
+     * @param times gives the expiry time that is written for each
      */
-    void collection(boolean timed, long delay) throws IOException, InterruptedException, RetryLaterException {
+    void collection(boolean timed, LongUnaryOperator times)
+            throws IOException, InterruptedException, RetryLaterException {
         String adding = adding();
         boolean isHash = adding.equals("HSET");
         Elements.of(value, (name, its, expireAt) -> {
@@ -52,7 +54,7 @@ final class ValueCommands {
                 expiries.add(List.of(
                         word(isHash ? "HPEXPIREAT" : "SPEXPIREAT"),
                         key,
-                        Packed.digits(expireAt + delay),
+                        Packed.digits(times.applyAsLong(expireAt)),
                         word(isHash ? "FIELDS" : "MEMBERS"),
                         word("1"),
                         member));

@@ -1,0 +1,40 @@
+package dev.lockstep.sync.internal.apply;
+
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.Effect;
+import dev.lockstep.sync.internal.rdb.Conversion;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import java.io.IOException;
+
+/** Learns what a load would send to the target, in its place. Slots, databases and names are the target's. */
+public interface Rehearsal {
+
+    /** A key of a snapshot. */
+    void value(int slot, byte[] key, Conversion value, long expireAt)
+            throws IOException, RetryLaterException, InterruptedException;
+
+    /**
+     * A command that brings a key of a snapshot, or a part of it.
+     *
+     * @param payload how many bytes of the value it has besides these words
+     */
+    void brings(int slot, int database, CommandWords words, long payload)
+            throws RetryLaterException, InterruptedException;
+
+    /**
+     * The one command that brings a key of a snapshot.
+     *
+     * @param isPlain whether it is a short string that does not expire
+     */
+    default void bringsWhole(int slot, int database, byte[] key, boolean isPlain, long payload)
+            throws RetryLaterException, InterruptedException {
+        CommandWords words = isPlain ? CommandWords.of("MSET", "", "") : CommandWords.of("RESTORE", "", "0", "");
+        brings(slot, database, words.with(1, key), payload);
+    }
+
+    /** A command of the files. */
+    void command(int slot, int database, CommandWords words) throws RetryLaterException, InterruptedException;
+
+    /** A command of the files that concerns several slots. */
+    void crossing(Effect.Across effect) throws RetryLaterException, InterruptedException;
+}

@@ -1,0 +1,49 @@
+package dev.lockstep.sync.internal.load;
+
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.ReplicatedCommand;
+import dev.lockstep.sync.internal.server.Replies;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+
+/** Asks the target for the true names of the commands that the source of the files had renamed. Confined to one thread. */
+final class CommandNames {
+
+    /** Servers write these by themselves, always under their true names. */
+    private static final Set<ReplicatedCommand> FRAME =
+            Set.of(ReplicatedCommand.MULTI, ReplicatedCommand.EXEC, ReplicatedCommand.SELECT);
+
+    private final Replies target;
+    private final Map<String, String> trueNames = new HashMap<>();
+
+    CommandNames(Replies target) {
+        this.target = target;
+    }
+
+    /** The command under its true name; the same object unless the target has renamed a known command to this name. */
+    CommandWords resolved(CommandWords words) throws RetryLaterException, InterruptedException {
+        if (ReplicatedCommand.of(words) != null) {
+            return words;
+        }
+        String called = trueNames.get(words.name());
+        if (called == null) {
+            List<Reply> told = Replies.elements(
+                    target.askOrError(CommandWords.of(ascii("COMMAND"), ascii("INFO"), words.bytes(0))));
+            List<Reply> facts = told.isEmpty() ? List.of() : Replies.elements(told.get(0));
+            called = facts.isEmpty() ? words.name() : String.valueOf(Replies.text(facts.get(0)));
+            trueNames.put(words.name(), called);
+        }
+        if (called.equalsIgnoreCase(words.name())) {
+            return words;
+        }
+        CommandWords named = words.with(0, ascii(called));
+        ReplicatedCommand command = ReplicatedCommand.of(named);
+        return command == null || FRAME.contains(command) ? words : named;
+    }
+}

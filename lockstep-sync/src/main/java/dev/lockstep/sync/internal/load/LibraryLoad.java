@@ -1,0 +1,192 @@
+package dev.lockstep.sync.internal.load;
+
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.TargetNodes;
+import dev.lockstep.sync.internal.rdb.DumpPayload;
+import dev.lockstep.sync.internal.rdb.LibraryPayload;
+import dev.lockstep.sync.internal.rdb.RdbFormat;
+import dev.lockstep.sync.internal.rdb.RdbType;
+import dev.lockstep.sync.internal.rdb.RestoreStamp;
+import dev.lockstep.sync.internal.server.PassingErrors;
+import dev.lockstep.sync.internal.server.Replies;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import java.util.ArrayList;
+import java.util.Collection;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.concurrent.CompletableFuture;
+import org.jspecify.annotations.Nullable;
+
+/** Decides which function libraries a target gets, tries that, and then changes them in one step. Confined to one thread. */
+final class LibraryLoad {
+
+    /* FUNCTION RESTORE builds all libraries aside, and changes nothing if one of them fails. So a payload whose last library cannot be
+     * built is a trial of those before it, also of their functions' names. */
+
+    private static final byte[] NO_LIBRARY = ascii("lockstep only tries these libraries");
+    private static final String OF_NO_LIBRARY = "Missing library metadata";
+
+    private final CopyContext context;
+    private final LoadChoices.Present present;
+    private Map<String, byte[]> wanted = new LinkedHashMap<>();
+
+    /** How FUNCTION RESTORE treats the target's libraries; null to leave it out. */
+    private @Nullable String policy;
+
+    LibraryLoad(CopyContext context, LoadChoices.Present present) {
+        this.context = context;
+        this.present = present;
+    }
+
+    /**
+     * @param servers the libraries of each at the end of its files
+     * @throws OperatorNeededException if the target will refuse them
+     */
+    void check(TargetNodes primaries, List<Map<String, byte[]>> servers)
+            throws RetryLaterException, InterruptedException {
+        servers.forEach(wanted::putAll);
+        if (!context.targetFormat().knows(RdbFormat.REDIS_7)) {
+            if (!wanted.isEmpty()) {
+                throw DumpPayload.librariesRefused(RestoreStamp.of(RdbType.FUNCTION, context.targetFormat()));
+            }
+            return;
+        }
+        Map<String, byte[]> there = librariesOf(primaries);
+        if (!context.selection().isAll() && (there == null || !there.isEmpty())) {
+            // Applications may be using such a target, and must not get the code of an earlier time.
+            if (!wanted.isEmpty()) {
+                warn(
+                        "The function libraries of the files are left out, because the target has libraries, and the options select or map keys");
+            }
+            return;
+        }
+        Map<String, byte[]> others = new LinkedHashMap<>(there == null ? Map.of() : there);
+        if (present == LoadChoices.Present.KEPT) {
+            checkMissing(primaries, others);
+            return;
+        }
+        boolean isExact = present != LoadChoices.Present.NONE;
+        String refusal = wanted.isEmpty() && (!isExact || others.isEmpty())
+                ? null
+                : trial(primaries, isExact ? Map.of() : others, wanted);
+        if (refusal != null
+                && !wanted.keySet().equals(servers.get(0).keySet())
+                && trial(primaries, isExact ? Map.of() : others, servers.get(0)) == null) {
+            warn("The shards had function libraries that do not go together (" + refusal
+                    + "). The target gets those of the first shard");
+            wanted = servers.get(0);
+            refusal = null;
+        }
+        others.keySet().removeAll(wanted.keySet());
+        if (refusal != null && wanted.isEmpty()) {
+            warn("The target keeps its function libraries " + others.keySet() + ", which the files do not have: "
+                    + refusal);
+        } else if (refusal != null) {
+            throw new OperatorNeededException(
+                    "The target refuses the function libraries " + wanted.keySet() + ": " + refusal
+                            + (refusal.contains("already exists") && !isExact
+                                    ? ". Delete the target's library that has this function, or use --existing replace, which removes it"
+                                    : ". Expected a target that runs their code, and a user with +function|restore"));
+        } else if (isExact && !others.isEmpty()) {
+            warn("The target loses its function libraries " + others.keySet() + ", which the files do not have");
+            policy = "FLUSH";
+        } else if (!wanted.isEmpty()) {
+            policy = isExact ? "FLUSH" : "REPLACE";
+        } else if (isExact && there == null) {
+            warn("The files have no function library. Any of the target stay, since its user may not list them");
+        }
+    }
+
+    private void checkMissing(TargetNodes primaries, Map<String, byte[]> there)
+            throws RetryLaterException, InterruptedException {
+        Map<String, byte[]> missing = new LinkedHashMap<>();
+        for (Map.Entry<String, byte[]> library : wanted.entrySet()) {
+            if (!there.containsKey(library.getKey())) {
+                missing.put(library.getKey(), library.getValue());
+                String refusal = trial(primaries, there, missing);
+                if (refusal != null) {
+                    missing.remove(library.getKey());
+                    warn("The function library " + library.getKey() + " is left out: " + refusal);
+                }
+            }
+        }
+        wanted = missing;
+        policy = missing.isEmpty() ? null : "APPEND";
+    }
+
+    /** Those of all primaries; null if the user may not know. */
+    private static @Nullable Map<String, byte[]> librariesOf(TargetNodes primaries)
+            throws RetryLaterException, InterruptedException {
+        Map<String, byte[]> codes = new LinkedHashMap<>();
+        for (Replies node : primaries.replies()) {
+            Reply libraries = node.askOrError(CommandWords.of("FUNCTION", "LIST", "WITHCODE"));
+            if (libraries instanceof Reply.Failure failure && failure.is("NOPERM")) {
+                return null;
+            }
+            for (Reply library : Replies.elements(libraries)) {
+                List<Reply> facts = Replies.elements(library);
+                for (int i = 0; i + 1 < facts.size(); i += 2) {
+                    if ("library_code".equals(Replies.text(facts.get(i)))) {
+                        byte[] code = Objects.requireNonNull(Replies.bytes(facts.get(i + 1)));
+                        codes.put(FileLibraries.name(code), code);
+                    }
+                }
+            }
+        }
+        return codes;
+    }
+
+    /** Why a primary cannot hold these libraries together; null if all can. */
+    private @Nullable String trial(TargetNodes primaries, Map<String, byte[]> staying, Map<String, byte[]> added)
+            throws RetryLaterException, InterruptedException {
+        Map<String, byte[]> all = new LinkedHashMap<>(staying);
+        all.putAll(added);
+        List<byte[]> codes = new ArrayList<>(all.values());
+        codes.add(NO_LIBRARY);
+        for (Replies node : primaries.replies()) {
+            if (node.askOrError(restore(codes, "APPEND")) instanceof Reply.Failure failure
+                    && !failure.text().contains(OF_NO_LIBRARY)) {
+                if (!PassingErrors.isPassing(failure)) {
+                    return node + " answered: " + TargetRights.withoutArguments(failure);
+                }
+                warn("The function libraries could not be tried: " + node + " answered: " + failure.text());
+            }
+        }
+        return null;
+    }
+
+    void load(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+        if (policy == null) {
+            return;
+        }
+        for (Replies node : primaries.replies()) {
+            if (!policy.equals("APPEND")) {
+                node.ask(restore(wanted.values(), policy));
+                continue;
+            }
+            // An application may have loaded one since the check, and so may an earlier attempt.
+            for (byte[] code : wanted.values()) {
+                CommandWords restore = restore(List.of(code), policy);
+                Reply told = node.askOrError(restore);
+                if (!(told instanceof Reply.Failure failure && failure.text().contains("already exists"))) {
+                    node.await(CompletableFuture.completedFuture(told), restore);
+                }
+            }
+        }
+    }
+
+    private static CommandWords restore(Collection<byte[]> codes, String policy) {
+        return CommandWords.of(ascii("FUNCTION"), ascii("RESTORE"), LibraryPayload.of(codes), ascii(policy));
+    }
+
+    private void warn(String text) {
+        context.leftOut().accept(text);
+    }
+}

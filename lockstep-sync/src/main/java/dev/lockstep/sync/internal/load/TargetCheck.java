@@ -1,0 +1,200 @@
+package dev.lockstep.sync.internal.load;
+
+import dev.lockstep.sync.internal.apply.Rehearsal;
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.Effect;
+import dev.lockstep.sync.internal.command.ReplicatedCommand;
+import dev.lockstep.sync.internal.command.Selection;
+import dev.lockstep.sync.internal.command.SlotCommand;
+import dev.lockstep.sync.internal.key.SlotSets;
+import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.KeyWalk;
+import dev.lockstep.sync.internal.outlet.Sweep;
+import dev.lockstep.sync.internal.outlet.TargetNode;
+import dev.lockstep.sync.internal.outlet.TargetNodes;
+import dev.lockstep.sync.internal.rdb.Conversion;
+import dev.lockstep.sync.internal.rdb.ProvisionalTimes;
+import dev.lockstep.sync.internal.server.ExpiryTimes;
+import dev.lockstep.sync.internal.server.Replies;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import java.io.IOException;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.OptionalLong;
+
+/** Holds all that a load would send against the target's commands, permissions, limits and memory. Confined to one thread. */
+final class TargetCheck implements Rehearsal {
+
+    private final TargetNodes primaries;
+    private final CopyContext context;
+    private final LoadChoices choices;
+    private final TargetRights rights;
+    private final TargetSizes sizes;
+    private final TargetRoom room;
+
+    /** Stands for any key. The user may write it, since it holds the lease. */
+    private final String key;
+
+    private boolean hasTimes;
+    private boolean walks;
+
+    TargetCheck(TargetNodes primaries, CopyContext context, LoadChoices choices)
+            throws RetryLaterException, InterruptedException {
+        this.primaries = primaries;
+        this.context = context;
+        this.choices = choices;
+        this.rights = new TargetRights(primaries, context);
+        this.sizes = new TargetSizes(context);
+        this.room = new TargetRoom(primaries, context, choices);
+        this.key = context.own().trial();
+    }
+
+    @Override
+    public void value(int slot, byte[] name, Conversion value, long expireAt)
+            throws IOException, RetryLaterException, InterruptedException {
+        hasTimes |= expireAt >= 0;
+        room.value(slot, name, value, expireAt);
+    }
+
+    @Override
+    public void brings(int slot, int database, CommandWords words, long payload)
+            throws RetryLaterException, InterruptedException {
+        TargetNode primary = primaries.of(slot);
+        if (database != 0) {
+            rights.need(primary, CommandWords.select(database));
+        }
+        rights.need(primary, words);
+        sizes.words(primary, words, payload);
+        ReplicatedCommand command = ReplicatedCommand.of(words);
+        OptionalLong time = command == null ? OptionalLong.empty() : new SlotCommand(command, words, slot).expiry();
+        if (command != ReplicatedCommand.HPEXPIREAT && command != ReplicatedCommand.HSETEX) {
+            hasTimes |= time.isPresent();
+        } else if (!ProvisionalTimes.takesField(context.targetFormat(), time.orElse(0))) {
+            throw new OperatorNeededException(
+                    "a field of a hash expires at " + time.orElse(0) + " ms, and Redis takes no time after"
+                            + " the year 4199. Choose Valkey for a target, or leave the key out with --exclude");
+        }
+    }
+
+    @Override
+    public void command(int slot, int database, CommandWords words) throws RetryLaterException, InterruptedException {
+        brings(slot, database, words, 0);
+        sizes.result(primaries.of(slot), database, words);
+        room.command(slot, words);
+        if (words.is(0, "SWAPDB")) {
+            rights.need("MOVE", key, "0");
+        }
+    }
+
+    @Override
+    public void crossing(Effect.Across effect) throws RetryLaterException, InterruptedException {
+        room.crossing(effect);
+        sizes.forget();
+        Effect.Keyed keyed = effect.keyed();
+        if (keyed == null) {
+            sweeps();
+        } else if (effect instanceof Effect.Transfer transfer) {
+            if (transfer.element() == null) {
+                brings(transfer.fromSlot(), 0, transfer.peek(), 0);
+            }
+            brings(transfer.toSlot(), 0, transfer.put(new byte[0]), 0);
+            brings(transfer.fromSlot(), 0, transfer.take(), 0);
+        } else {
+            rights.need("DUMP", key);
+            rights.need("RESTORE", key, "0", "");
+            if (effect instanceof Effect.Computation computation) {
+                brings(computation.slot(), 0, keyed.words(), 0);
+            } else {
+                readsTimes();
+            }
+        }
+    }
+
+    /** Notes commands that every primary may be sent, each with a key and these further words. */
+    void onKeys(String... lines) throws RetryLaterException, InterruptedException {
+        for (String line : lines) {
+            List<String> words =
+                    new ArrayList<>(List.of(line.replace("KEY", key).split(" ", -1)));
+            words.add(1, key);
+            rights.need(words.toArray(String[]::new));
+        }
+    }
+
+    void sourceUsed(long bytes) {
+        room.sourceUsed(bytes);
+    }
+
+    private void readsTimes() throws RetryLaterException, InterruptedException {
+        Replies node = primaries.records().replies();
+        onKeys(node.expiries().about(new byte[0]).name());
+        if (node.expiries() == ExpiryTimes.LEFT) {
+            rights.need("TIME");
+        }
+    }
+
+    private void sweeps() throws RetryLaterException, InterruptedException {
+        scans();
+        onKeys("UNLINK");
+    }
+
+    private void scans() throws RetryLaterException, InterruptedException {
+        rights.need("SCAN", "0");
+        if (primaries.isSharded()) {
+            walks = true;
+        } else {
+            rights.need("MULTI");
+        }
+    }
+
+    /**
+     * Adds the steps before and after the files.
+     *
+     * @throws OperatorNeededException if the load would fail
+     */
+    void end(Expiries expiries, boolean stages) throws RetryLaterException, InterruptedException {
+        onKeys("SET 1", "DEL", "HGETALL");
+        boolean flushes = choices.present() == LoadChoices.Present.FLUSHED;
+        if (flushes) {
+            rights.need("MULTI");
+            rights.need("WAIT", "0", "1");
+        }
+        if (stages) {
+            sweeps();
+        } else if (choices.present() == LoadChoices.Present.REMOVED
+                || (flushes && !rights.permit("FLUSHALL", "ASYNC"))) {
+            scans();
+            rights.end();
+            if (!rights.permit("UNLINK", key)
+                    && new Sweep(primaries, SlotSets.all(), flushes ? Selection.ALL : context.selection())
+                            .findsSome()) {
+                sweeps();
+            }
+        }
+        if (expiries.areGraced()) {
+            walks = true;
+            rights.need("MULTI");
+            onKeys("PTTL");
+        }
+        if (expiries.areGraced() && hasTimes) {
+            scans();
+            readsTimes();
+            onKeys("PEXPIREAT 1");
+        }
+        if (expiries.hasTimedFields()) {
+            scans();
+            onKeys("TYPE", "HSCAN 0", "HPEXPIRETIME FIELDS 1 f", "HPEXPIREAT 1 FIELDS 1 f");
+        }
+        rights.end();
+        if (walks) {
+            // It does not begin while slots of the target are moving.
+            new KeyWalk(
+                            primaries,
+                            new KeyWalk.Scope(SlotSets.all(), context.selection(), -1),
+                            KeyWalk.Wanted.ALL,
+                            (node, primary, database, keys) -> {})
+                    .page();
+        }
+        room.judge();
+    }
+}

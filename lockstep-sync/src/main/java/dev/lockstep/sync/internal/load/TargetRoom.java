@@ -1,0 +1,188 @@
+package dev.lockstep.sync.internal.load;
+
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.Effect;
+import dev.lockstep.sync.internal.key.SlotSets;
+import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.KeyWalk;
+import dev.lockstep.sync.internal.outlet.TargetNode;
+import dev.lockstep.sync.internal.outlet.TargetNodes;
+import dev.lockstep.sync.internal.rdb.Conversion;
+import dev.lockstep.sync.internal.server.Pipeline;
+import dev.lockstep.sync.internal.server.Replies;
+import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerFacts;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import java.io.IOException;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+
+/** Compares what a load takes with the {@code maxmemory} of each primary of the target. Confined to one thread. */
+final class TargetRoom {
+
+    /** The places in the tables of all {@link MemoryNeed}s together; 8 bytes each. */
+    private static final int PLACES = 1 << 20;
+
+    /** A key that expires within this time may be gone before the load ends. */
+    private static final long SOON_MILLIS = 600_000;
+
+    private record Node(ServerFacts facts, MemoryNeed need, boolean evictsExpiring) {}
+
+    private final TargetNodes primaries;
+    private final CopyContext context;
+    private final LoadChoices choices;
+    private final Map<TargetNode, Node> limited = new HashMap<>();
+    private long sourceUsed;
+
+    TargetRoom(TargetNodes primaries, CopyContext context, LoadChoices choices)
+            throws RetryLaterException, InterruptedException {
+        this.primaries = primaries;
+        this.context = context;
+        this.choices = choices;
+        for (TargetNode primary : primaries.all()) {
+            Replies node = primary.replies();
+            ServerFacts facts = ServerFacts.of(primary.node(), node.ask(CommandWords.of("INFO")), Map.of());
+            boolean evicts = choices.allowsEviction() && facts.mayEvict();
+            if (facts.text("maxmemory").isEmpty()) {
+                context.leftOut()
+                        .accept("It could not be checked whether the data fit: " + primary.node()
+                                + " does not tell its maxmemory");
+            } else if (facts.number("maxmemory") > 0
+                    && !(evicts && facts.text("maxmemory_policy").startsWith("allkeys"))) {
+                MemoryNeed need = new MemoryNeed(
+                        PLACES / primaries.all().size(),
+                        setting(
+                                node,
+                                "*set-max-*-entries",
+                                Long.MAX_VALUE,
+                                setting(node, "hash-max-*-entries", Long.MAX_VALUE, 0)),
+                        setting(node, "list-compress-depth", 1, 0) > 0);
+                limited.put(primary, new Node(facts, need, evicts));
+            }
+        }
+    }
+
+    /** The largest of the settings that match, and no less than {@code atLeast}. */
+    static long setting(Replies node, String pattern, long ifHidden, long atLeast)
+            throws RetryLaterException, InterruptedException {
+        List<Reply> told = Replies.elements(node.askOrError(CommandWords.of("CONFIG", "GET", pattern)));
+        long largest = told.isEmpty() ? ifHidden : atLeast;
+        for (int i = 1; i < told.size(); i += 2) {
+            String number = String.valueOf(Replies.text(told.get(i)));
+            largest = Math.max(largest, number.matches("\\d{1,18}") ? Long.parseLong(number) : ifHidden);
+        }
+        return largest;
+    }
+
+    /** @param expireAt as it is written; negative if the key does not expire */
+    void value(int slot, byte[] key, Conversion value, long expireAt)
+            throws IOException, RetryLaterException, InterruptedException {
+        Node node = limited.get(primaries.of(slot));
+        if (node != null
+                && (expireAt < 0
+                        || (!node.evictsExpiring
+                                && expireAt - SOON_MILLIS > context.wallClock().getAsLong()))) {
+            node.need.value(key, value.size());
+        }
+    }
+
+    void command(int slot, CommandWords words) {
+        Node node = limited.get(primaries.of(slot));
+        if (node != null && !node.evictsExpiring) {
+            node.need.command(words);
+        }
+    }
+
+    void crossing(Effect.Across effect) {
+        Effect.Keyed keyed = effect.keyed();
+        for (Node node : limited.values()) {
+            if (keyed == null) {
+                node.need.flush();
+            } else {
+                node.need.command(keyed.words());
+            }
+        }
+    }
+
+    /** Notes how much memory the server of a snapshot had in use, buffers and all. */
+    void sourceUsed(long bytes) {
+        sourceUsed += bytes;
+    }
+
+    /** @throws OperatorNeededException if the data surely do not fit */
+    void judge() throws RetryLaterException, InterruptedException {
+        Map<TargetNode, Long> freed = freed();
+        boolean keeps = choices.present() == LoadChoices.Present.KEPT;
+        for (Map.Entry<TargetNode, Node> each : limited.entrySet()) {
+            ServerFacts facts = each.getValue().facts;
+            MemoryNeed need = each.getValue().need;
+            long most = facts.number("maxmemory");
+            long empty = facts.number("used_memory_startup");
+            long used = facts.number("used_memory")
+                    - facts.number("mem_not_counted_for_evict")
+                    - facts.number("mem_clients_normal");
+            long gone = each.getValue().evictsExpiring ? used : freed.getOrDefault(each.getKey(), 0L);
+            // MEMORY USAGE is an estimate, and leaves out the tables.
+            long room = most - Math.max(empty, used - 2 * gone);
+            long likelyRoom = most - Math.max(empty, used - gone);
+            boolean isWhole = context.selection().isAll() && !keeps && !each.getValue().evictsExpiring;
+            long likely = Math.max(
+                    need.likely(), isWhole ? sourceUsed / primaries.all().size() : 0);
+            String has = facts.address() + " has room for " + size(likelyRoom) + " (maxmemory " + size(most)
+                    + "). Raise its maxmemory, or select fewer keys"
+                    + (facts.mayEvict() && !choices.allowsEviction()
+                            ? ". For a cache that may lose keys, use --allow-eviction"
+                            : "");
+            if (need.least() > room) {
+                throw new OperatorNeededException(
+                        "The load needs at least " + size(need.least()) + " of memory, and " + has);
+            }
+            if (likely > likelyRoom) {
+                String doubt = "The load may need " + size(likely) + " of memory, and " + has;
+                if (keeps && facts.mayEvict() && !choices.allowsEviction()) {
+                    throw new OperatorNeededException(doubt + ". The server would evict keys that are to be kept");
+                }
+                context.leftOut().accept(doubt);
+            }
+        }
+    }
+
+    /** About how many bytes each primary frees before the load. */
+    private Map<TargetNode, Long> freed() throws RetryLaterException, InterruptedException {
+        Map<TargetNode, Long> freed = new HashMap<>();
+        boolean isRemoved = choices.present() == LoadChoices.Present.REMOVED;
+        if (choices.present() == LoadChoices.Present.FLUSHED
+                || (isRemoved && context.selection().isAll())) {
+            limited.forEach((primary, node) -> freed.put(primary, node.facts.number("used_memory")));
+        } else if (isRemoved && !limited.isEmpty()) {
+            KeyWalk.Scope selected = new KeyWalk.Scope(SlotSets.all(), context.selection(), -1);
+            KeyWalk walk = new KeyWalk(primaries, selected, KeyWalk.Wanted.ALL, (node, primary, database, keys) -> {
+                Node its = limited.get(primary);
+                if (its != null && !keys.isEmpty()) {
+                    Pipeline sizes = new Pipeline(primary.link(), node);
+                    keys.forEach(key -> sizes.add(CommandWords.of(ascii("MEMORY"), ascii("USAGE"), key)));
+                    long all = its.facts.number("used_memory");
+                    for (Reply size : sizes.await()) {
+                        freed.merge(
+                                primary,
+                                size instanceof Reply.Failure ? all : Replies.number(size, 0),
+                                (a, b) -> Math.min(all, a + b));
+                    }
+                }
+            });
+            while (walk.page()) {
+                // the step adds up the pages
+            }
+        }
+        return freed;
+    }
+
+    private static String size(long bytes) {
+        return String.format(Locale.ROOT, "%,.1f MB", Math.max(0, bytes) / (double) (1 << 20));
+    }
+}

@@ -1,0 +1,94 @@
+package dev.lockstep.sync.internal.rdb;
+
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import java.io.IOException;
+import java.nio.ByteBuffer;
+
+/**
+ * The least that a value takes in the memory of any server, in whichever encoding.
+ *
+ * @param elements how many a set, sorted set or hash has; each takes more unless the server packs them
+ * @param isList whether it takes less in a server that compresses lists
+ */
+public record ValueSize(long bytes, long elements, boolean isList) {
+
+    /** A text up to this length may be a number, which a server keeps in fewer bytes. */
+    private static final int LONGEST_NUMBER = 20;
+
+    private static final int LONGEST_HEAD = 19;
+    private static final int COMPRESSED = 0xc3;
+
+    /** For a string or an element of this length. */
+    public static long ofText(long length) {
+        return length > LONGEST_NUMBER ? length : length / 3;
+    }
+
+    static ValueSize of(StoredValue value, RdbFormat target)
+            throws IOException, InterruptedException, RetryLaterException {
+        RdbType type = value.type();
+        if (type == RdbType.STRING) {
+            return new ValueSize(ofText(length(new Piece.Encoded(value.bytes(), 0, value.length()))), 0, false);
+        }
+        if (type.isStream() || type == RdbType.LIST_QUICKLIST_2 || type == RdbType.LIST_QUICKLIST) {
+            long nodes = ofNodes(value);
+            // A server turns ziplists into listpacks, which may be shorter.
+            return new ValueSize(type == RdbType.LIST_QUICKLIST ? nodes / 2 : nodes, 0, !type.isStream());
+        }
+        boolean isHash = type.name().startsWith("HASH");
+        if (!isHash && !type.name().startsWith("SET") && !type.name().startsWith("ZSET")) {
+            return new ValueSize(0, 0, false);
+        }
+        boolean sharesNames = isHash && target.knows(RdbType.HASH_TEMPLATE_LISTPACK.since());
+        long[] sum = {0, 0};
+        try {
+            Elements.of(value, (name, its, expireAt) -> {
+                sum[0] += 2 + (sharesNames ? 0 : ofText(length(name)));
+                sum[0] += isHash && its != null ? ofText(length(its)) : 0;
+                sum[1] += sharesNames ? 0 : 1;
+            });
+        } catch (OperatorNeededException | RdbDamageException e) {
+            // What was read so far is a lower bound too, and the target judges the value itself.
+        }
+        return new ValueSize(sum[0], sum[1], false);
+    }
+
+    /** A server keeps the nodes of a list or a stream as they are. */
+    private static long ofNodes(StoredValue value) throws IOException, InterruptedException {
+        RdbWindow window = value.open();
+        long bytes = 0;
+        for (long left = window.count(); left > 0; left--) {
+            if (value.type().isStream()) {
+                window.skipString();
+            } else if (value.type() == RdbType.LIST_QUICKLIST_2) {
+                window.number();
+            }
+            bytes += length(Piece.read(window, value.bytes()));
+        }
+        return bytes;
+    }
+
+    /** Reads no more than the head of a string. */
+    private static long length(Piece piece) throws IOException, InterruptedException {
+        if (!(piece instanceof Piece.Encoded encoded)) {
+            return piece.bytes().length;
+        }
+        ByteBuffer head = ByteBuffer.allocate((int) Math.min(LONGEST_HEAD, encoded.to() - encoded.from()));
+        encoded.source().fill(encoded.from(), head);
+        int first = Byte.toUnsignedInt(head.get(0));
+        if (first == COMPRESSED) {
+            number(head.position(1));
+            return number(head);
+        }
+        return first >>> 6 == 3 ? 0 : number(head.position(0));
+    }
+
+    private static long number(ByteBuffer head) {
+        int first = Byte.toUnsignedInt(head.get());
+        return switch (first >>> 6) {
+            case 0 -> first;
+            case 1 -> (first & 0x3f) * 256L + Byte.toUnsignedInt(head.get());
+            default -> first == 0x80 ? Integer.toUnsignedLong(head.getInt()) : head.getLong();
+        };
+    }
+}

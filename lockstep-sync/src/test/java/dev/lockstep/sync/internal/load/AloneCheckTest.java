@@ -1,0 +1,65 @@
+package dev.lockstep.sync.internal.load;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.file.ServerFiles;
+import dev.lockstep.sync.internal.file.SoundData;
+import io.netty.buffer.ByteBuf;
+import io.netty.buffer.ByteBufUtil;
+import io.netty.buffer.Unpooled;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+class AloneCheckTest {
+
+    @TempDir
+    Path folder;
+
+    private Findings check(String... lines) throws Exception {
+        ByteBuf bytes = Unpooled.buffer();
+        Arrays.stream(lines)
+                .forEach(line -> CommandWords.of(line.split(" ", -1)).writeTo(bytes));
+        Path file = Files.write(folder.resolve("a.aof"), ByteBufUtil.getBytes(bytes));
+        try (SoundData data = new SoundData(
+                new ServerFiles(file, List.of(new ServerFiles.Part(file, ServerFiles.Part.WHOLE, null)), null))) {
+            data.read(read -> {});
+            return TargetLoad.checkAlone(data, read -> {});
+        }
+    }
+
+    @Test
+    void whatServersWriteIsSound() throws Exception {
+        assertThat(check(
+                        "SET a 1 PXAT " + Long.MAX_VALUE,
+                        "HPEXPIREAT h 70368744177663 FIELDS 1 f",
+                        "SWAPDB 0 40",
+                        "FLUSHDB",
+                        "SET lockstep:ck:{06S}:owner x",
+                        "RENAME lockstep:ck:{06S}:part large"))
+                .isEqualTo(new Findings(List.of(), List.of()));
+    }
+
+    @Test
+    void anUnknownCommandNeedsAParticularTarget() throws Exception {
+        Findings found = check("SET a 1", "flushdb-7f3a");
+
+        assertThat(found.damage()).isEmpty();
+        assertThat(found.warnings()).singleElement().asString().contains("flushdb-7f3a", "rename-command");
+    }
+
+    @Test
+    void whatNoTargetTakesIsDamage() throws Exception {
+        for (String line : List.of("PEXPIREAT a soon", "SPOP a", "EVALSHA 00 0", "RESTORE a 0 x", "FUNCTION LOAD")) {
+            assertThat(check("SET a 1", line).damage())
+                    .as(line)
+                    .singleElement()
+                    .asString()
+                    .contains("after byte 27");
+        }
+    }
+}
