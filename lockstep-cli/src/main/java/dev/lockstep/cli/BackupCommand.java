@@ -1,6 +1,5 @@
 package dev.lockstep.cli;
 
-
 import dev.lockstep.sync.Backup;
 import dev.lockstep.sync.BackupListener;
 import dev.lockstep.sync.BackupState;
@@ -15,7 +14,6 @@ import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.event.Level;
 import picocli.CommandLine.Command;
-import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 

@@ -1,6 +1,5 @@
 package dev.lockstep.cli;
 
-
 import java.util.List;
 import picocli.CommandLine.Model.CommandSpec;
 import picocli.CommandLine.Option;

@@ -1,6 +1,5 @@
 package dev.lockstep.cli;
 
-
 import dev.lockstep.sync.BackupListing;
 import dev.lockstep.sync.Existing;
 import dev.lockstep.sync.Load;
@@ -54,6 +53,7 @@ final class RestoreCommand implements Callable<Integer> {
             "--rate",
             "--lose",
             "--salvage",
+            "--allow-eviction",
             "--dry-run");
 
     /** The values of {@code --expiry}. */
@@ -119,7 +119,7 @@ final class RestoreCommand implements Callable<Integer> {
             names = "--existing",
             paramLabel = "WHAT",
             description =
-                    "What to do if the target has keys that the options select. fail: restore nothing. replace: remove them"
+                    "What to do if the target has keys that the options select. fail: restore nothing. keep: leave them alone, and add the missing ones. replace: remove them"
                             + " first. wipe: empty the whole target first. Default: fail.",
             order = 10)
     private Existing existing = Existing.FAIL;
@@ -141,6 +141,12 @@ final class RestoreCommand implements Callable<Integer> {
                     "If the moment is missing or damaged, restore each shard as far as it goes. Default: restore nothing.",
             order = 13)
     private boolean salvage;
+
+    @Option(
+            names = "--allow-eviction",
+            description = "Accept a target that evicts keys while it is filled. Default: that fails the restore.",
+            order = 13)
+    private boolean allowEviction;
 
     @Option(names = "--dry-run", description = "Check the files and the target, and change no data.", order = 14)
     private boolean dryRun;
@@ -207,6 +213,7 @@ final class RestoreCommand implements Callable<Integer> {
                             .bytesPerSecond(rate.bytes())
                             .lose(lose))
                     .salvage(salvage)
+                    .allowEviction(allowEviction)
                     .listener(progress);
         } catch (IllegalArgumentException e) {
             throw common.misuse(e);

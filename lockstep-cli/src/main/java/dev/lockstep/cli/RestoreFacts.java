@@ -1,6 +1,5 @@
 package dev.lockstep.cli;
 
-
 import dev.lockstep.sync.Restore;
 import java.io.IOException;
 import java.io.InputStream;
@@ -22,7 +21,7 @@ record RestoreFacts(
         @Nullable String name,
         @Nullable LoadFacts load,
         List<Folder> folders,
-List<String> leftOut) {
+        List<String> leftOut) {
 
     /** Beside the default port, which a living server may have. */
     private static final int FIRST_PORT = 6380;
@@ -42,7 +41,8 @@ List<String> leftOut) {
                 load,
                 folders.stream()
                         .map(folder -> new Folder(folder.path().toAbsolutePath().toString(), folder.slots()))
-                        .toList(), moment.leftOut());
+                        .toList(),
+                moment.leftOut());
     }
 
     void print(Output output) {

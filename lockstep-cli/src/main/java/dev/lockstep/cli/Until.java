@@ -1,13 +1,12 @@
 package dev.lockstep.cli;
 
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
-
 import dev.lockstep.sync.BackupState;
 import dev.lockstep.sync.Restore;
 import java.nio.file.Path;
 import java.time.Instant;
 import java.util.function.Supplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ITypeConverter;
 

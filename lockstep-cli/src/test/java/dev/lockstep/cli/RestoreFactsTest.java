@@ -27,7 +27,8 @@ class RestoreFactsTest {
         }
         StringWriter out = new StringWriter();
         PrintWriter writer = new PrintWriter(out, true);
-        new RestoreFacts(1, "", 0, false, null, null, folders, List.of()).print(new Output(writer, writer, Color.NEVER));
+        new RestoreFacts(1, "", 0, false, null, null, folders, List.of())
+                .print(new Output(writer, writer, Color.NEVER));
         return out.toString().replace(temp + "/", "");
     }
 

@@ -4,6 +4,8 @@ import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.archive.Cut;
 import dev.lockstep.sync.internal.file.ServerFiles;
 import dev.lockstep.sync.internal.file.SoundData;
+import dev.lockstep.sync.internal.load.Findings;
+import dev.lockstep.sync.internal.load.TargetLoad;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -45,9 +47,12 @@ public record FolderCheck(FileCheck files, Optional<Instant> restores) {
                 try (SoundData data = new SoundData(server)) {
                     data.read(report::advance);
                     data.warnings().forEach(report::warn);
+                    Findings refused = TargetLoad.checkAlone(data, more -> report.advance(0));
+                    refused.warnings().forEach(report::warn);
                     // A running backup may have deleted an old run meanwhile.
-                    if (data.damage() != null && Files.exists(server.name())) {
-                        damage.add(String.valueOf(data.damage()));
+                    if ((data.damage() != null || !refused.damage().isEmpty()) && Files.exists(server.name())) {
+                        damage.addAll(
+                                data.damage() != null ? List.of(data.damage().toString()) : refused.damage());
                         restores &= !needed.contains(server.name());
                     }
                     bytes += data.bytes();
