@@ -13,14 +13,31 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
 import picocli.CommandLine.IExecutionExceptionHandler;
+import picocli.CommandLine.IExecutionStrategy;
 import picocli.CommandLine.IExitCodeExceptionMapper;
 import picocli.CommandLine.IParameterExceptionHandler;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.ParseResult;
+import picocli.CommandLine.RunLast;
 import picocli.CommandLine.UnmatchedArgumentException;
 
 /** The message and the exit code of a failed command. It never prints a password, and a stack trace only with {@code --debug}. */
-final class Failures implements IParameterExceptionHandler, IExecutionExceptionHandler, IExitCodeExceptionMapper {
+final class Failures
+        implements IParameterExceptionHandler,
+                IExecutionStrategy,
+                IExecutionExceptionHandler,
+                IExitCodeExceptionMapper {
+
+    /** Picocli hands only exceptions to its handler. */
+    @Override
+    public int execute(ParseResult parsed) {
+        try {
+            return new RunLast().execute(parsed);
+        } catch (OutOfMemoryError e) {
+            List<CommandLine> commands = parsed.asCommandLineList();
+            return report(e, commands.get(commands.size() - 1));
+        }
+    }
 
     @Override
     public int handleParseException(ParameterException failure, String[] args) {
@@ -74,6 +91,10 @@ final class Failures implements IParameterExceptionHandler, IExecutionExceptionH
 
     @Override
     public int handleExecutionException(Exception failure, CommandLine command, @Nullable ParseResult parsed) {
+        return report(failure, command);
+    }
+
+    private int report(Throwable failure, CommandLine command) {
         PrintWriter err = command.getErr();
         if (Logging.isService()) {
             LoggerFactory.getLogger(Failures.class).error("{}", text(failure));
@@ -91,7 +112,12 @@ final class Failures implements IParameterExceptionHandler, IExecutionExceptionH
                 .anyMatch(mixin -> mixin.userObject() instanceof CommonOptions common && common.isDebug());
     }
 
-    private static String text(Exception failure) {
+    private static String text(Throwable failure) {
+        if (failure instanceof OutOfMemoryError) {
+            long megabytes = Runtime.getRuntime().maxMemory() >> 20;
+            return "Java ran out of memory with a heap of " + megabytes + " MB: " + failure.getMessage()
+                    + ". Give it more, for example with JDK_JAVA_OPTIONS=-Xmx" + 4 * megabytes + "m";
+        }
         if (failure instanceof TopologyException
                 || failure instanceof SwitchoverException
                 || failure instanceof SwitchoverCommand.Refused

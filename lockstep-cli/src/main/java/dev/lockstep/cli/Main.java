@@ -33,6 +33,7 @@ public final class Main {
                 .setUsageHelpWidth(80)
                 .setCaseInsensitiveEnumValuesAllowed(true)
                 .setParameterExceptionHandler(failures)
+                .setExecutionStrategy(failures)
                 .setExecutionExceptionHandler(failures)
                 .setExitCodeExceptionMapper(failures);
         commandLine.setUsageHelpLongOptionsMaxWidth(32);

@@ -78,6 +78,16 @@ public final class DataFile implements SnapshotBytes, StreamBytes, AutoCloseable
         return unreadable(path, why);
     }
 
+    /** The failure for a command or a value that the heap cannot hold. It says nothing about the file's soundness. */
+    public OperatorNeededException exceedsHeap(long at, OutOfMemoryError why) {
+        long megabytes = Runtime.getRuntime().maxMemory() >> 20;
+        return new OperatorNeededException(
+                "What follows byte " + at + " of " + path + " does not fit into Java's heap of " + megabytes
+                        + " MB. A command or a transaction must fit into it four times. Give Java more, for example"
+                        + " with JDK_JAVA_OPTIONS=-Xmx" + 8 * megabytes + "m",
+                why);
+    }
+
     public Path path() {
         return path;
     }
@@ -138,7 +148,8 @@ public final class DataFile implements SnapshotBytes, StreamBytes, AutoCloseable
                     if (offset >= to) {
                         return 0;
                     }
-                    into.limit(into.position() + (int) Math.min(into.remaining(), to - offset));
+                    // The JDK reads through a buffer outside the heap that is as large as the room, and keeps it.
+                    into.limit(into.position() + (int) Math.min(Math.min(into.remaining(), CHUNK), to - offset));
                     return read(offset, into, wait);
                 },
                 from);

@@ -19,10 +19,17 @@ public final class FileSearch {
     private static final int DEPTH = 3;
 
     private final Consumer<String> warnings;
+    private final Consumer<String> missing;
 
-    /** @param warnings learns of the files that are passed over */
+    /** @param warnings learns of the files that are passed over or missing */
     public FileSearch(Consumer<String> warnings) {
+        this(warnings, warnings);
+    }
+
+    /** @param missing learns of the shards that a folder lists, but has no file of */
+    public FileSearch(Consumer<String> warnings, Consumer<String> missing) {
         this.warnings = warnings;
+        this.missing = missing;
     }
 
     /** @throws OperatorNeededException if there are none */
@@ -83,6 +90,9 @@ public final class FileSearch {
             for (Path inner : all.stream().filter(Files::isDirectory).toList()) {
                 found.addAll(inFolder(inner, depth - 1));
             }
+        }
+        for (Path nodes : ending(all, ClusterNodes.FILE)) {
+            ClusterNodes.lacking(nodes, found).forEach(missing);
         }
         return found;
     }

@@ -7,6 +7,7 @@ import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.SlotsMovedException;
 import dev.lockstep.sync.internal.trouble.StreamStopsException;
 import java.io.IOException;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.NoSuchFileException;
 import java.util.ArrayList;
 import java.util.LinkedHashSet;
@@ -18,6 +19,9 @@ import org.jspecify.annotations.Nullable;
 /** Reads the files of one server to their end or their first damage, and keeps them open. Confined to one thread. */
 public final class SoundData implements AutoCloseable {
     /* Later readings stop where this one did. So a file that a running server appends to does not change under them. */
+
+    /** So many hexadecimal digits end a diskless transfer. {@code redis-cli --rdb -} cannot cut them off. */
+    private static final int MARK = 40;
 
     private final ServerFiles server;
     private final List<DataFile> opened = new ArrayList<>();
@@ -37,7 +41,7 @@ public final class SoundData implements AutoCloseable {
         this.server = server;
     }
 
-    /** @throws OperatorNeededException if a file is not a server's, or the system does not let this process read it */
+    /** @throws OperatorNeededException if a file is not a server's, may not be read, or has a command that exceeds the heap */
     public void read(Progress progress) throws InterruptedException {
         for (ServerFiles.Part part : server.parts()) {
             try {
@@ -127,7 +131,7 @@ public final class SoundData implements AutoCloseable {
                     snapshot();
                 }
                 if (damage == null && !endsWithPadding()) {
-                    commands();
+                    commandsWithinHeap();
                 }
                 if (damage == null && part.sha256() != null) {
                     checksum();
@@ -158,16 +162,36 @@ public final class SoundData implements AutoCloseable {
 
         /** A server ignores what follows a snapshot that is a file of its own, such as the mark of a diskless transfer. */
         private boolean endsWithPadding() throws IOException {
-            if (!snapshotIsWhole || !String.valueOf(part.path()).matches("(?is).*\\.rdb(\\.gz)?")) {
+            if (!snapshotIsWhole) {
                 return false;
             }
-            byte[] next = file.bytes(end, 1);
-            if (next.length == 0 || next[0] == '*' || next[0] == '#') {
+            String next = new String(file.bytes(end, MARK + 1), StandardCharsets.ISO_8859_1);
+            if (next.matches("[0-9a-f]{" + MARK + "}")) {
+                return true;
+            }
+            // Under another name it may be an append-only file, whose first command is damaged.
+            if (next.isEmpty()
+                    || next.startsWith("*")
+                    || next.startsWith("#")
+                    || !String.valueOf(part.path()).matches("(?is).*\\.rdb(\\.gz)?")) {
                 return false;
             }
             warnings.add(part.path() + " has more bytes after its snapshot, which ends at byte " + end
                     + ". They are ignored, as a server would ignore them");
             return true;
+        }
+
+        private void commandsWithinHeap() throws IOException, InterruptedException {
+            try {
+                commands();
+            } catch (OutOfMemoryError e) {
+                if (part.sha256() != null) {
+                    checksum(); // a damaged length looks like a large command
+                }
+                if (damage == null) {
+                    throw file.exceedsHeap(end, e);
+                }
+            }
         }
 
         private void commands() throws IOException, InterruptedException {
