@@ -2,9 +2,14 @@ package dev.lockstep.spring.database;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.function.Predicate;
 import javax.sql.DataSource;
 import org.apache.ibatis.annotations.Param;
 import org.apache.ibatis.annotations.Select;
@@ -15,6 +20,8 @@ import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.mybatis.spring.SqlSessionFactoryBean;
 import org.mybatis.spring.SqlSessionTemplate;
+import org.slf4j.LoggerFactory;
+import org.springframework.cache.Cache;
 import org.springframework.cache.CacheManager;
 import org.springframework.cache.annotation.CacheEvict;
 import org.springframework.cache.annotation.Cacheable;
@@ -72,6 +79,58 @@ class MyBatisCacheIT {
         Products mappedProducts(SqlSessionFactory sessions) {
             sessions.getConfiguration().addMapper(Mapper.class);
             return new Products(new SqlSessionTemplate(sessions, ExecutorType.BATCH).getMapper(Mapper.class));
+        }
+    }
+
+    /** As older projects declare it. */
+    @Configuration(proxyBeanMethods = false)
+    static class OnlyATemplate {
+
+        @Bean
+        SqlSessionTemplate template(DataSource source) throws Exception {
+            SqlSessionFactory sessions = new MyBatis().sessions(source).getObject();
+            sessions.getConfiguration().addMapper(Mapper.class);
+            return new SqlSessionTemplate(sessions);
+        }
+
+        @Bean
+        Products mappedProducts(SqlSessionTemplate template) {
+            return new Products(template.getMapper(Mapper.class));
+        }
+    }
+
+    @Test
+    void aFactoryThatIsNoBeanIsWatchedAndARollbackIsNoLateChange() {
+        ListAppender<ILoggingEvent> lines = new ListAppender<>();
+        lines.list = new CopyOnWriteArrayList<>(); // other tests log there too
+        lines.start();
+        try (LocalDeployment redis = LocalRedis.standalone().start();
+                ConfigurableApplicationContext shop = Shop.start(
+                        redis,
+                        Shop.database(),
+                        OnlyATemplate.class,
+                        "spring.autoconfigure.exclude=" + Shop.JPA,
+                        "lockstep.cache.undone.database=never-older",
+                        "lockstep.database.create-tables=true")) {
+            assertThat(shop.getBean(SqlSessionTemplate.class)
+                            .getConfiguration()
+                            .getEnvironment()
+                            .getDataSource())
+                    .isNotSameAs(shop.getBean(DataSource.class));
+
+            ((Logger) LoggerFactory.getLogger(DatabaseCache.class)).addAppender(lines);
+            Cache cache = Shop.cache(shop, "undone");
+            Predicate<ILoggingEvent> isLate =
+                    line -> line.getFormattedMessage().startsWith("The cache undone was changed outside");
+            new TransactionTemplate(shop.getBean(PlatformTransactionManager.class)).executeWithoutResult(status -> {
+                cache.evict(1);
+                status.setRollbackOnly();
+            });
+            assertThat(lines.list).noneMatch(isLate);
+            cache.evict(1);
+            assertThat(lines.list).anyMatch(isLate);
+        } finally {
+            lines.stop();
         }
     }
 
