@@ -244,6 +244,24 @@ class BackupIT {
         }
     }
 
+    @Test
+    void aSourceThatCannotContinueForksOnceForASnapshotThatIsAlsoDue() throws Exception {
+        try (LocalDeployment source = LocalRedis.standalone()
+                .config("repl-diskless-sync-delay", "1")
+                .config("repl-backlog-size", "16384")
+                .start()) {
+            Duration every = Duration.ofSeconds(5);
+            Backup backup = RunningBackup.of(source, folder());
+            backup.once();
+            source.primary().command("SET", "large", "x".repeat(200_000));
+            source.primary().command("SET", "large", "y".repeat(200_000));
+            letPass(every);
+            backup.every(every).once();
+
+            assertThat(files(".base.rdb")).hasSize(2);
+        }
+    }
+
     private static void letPass(Duration time) {
         Instant until = Instant.now().plus(time);
         Awaitility.await().atMost(RunningBackup.BOUND).until(() -> Instant.now().isAfter(until));

@@ -76,7 +76,9 @@ public final class Run {
         long size = PrivateFiles.size(open.plain());
         Mark told = index.told();
         Mark found = null;
-        if (open.hasMarks()) {
+        if (size < 0 && Files.exists(open.onDisk())) { // it was closed and packed after the index was copied
+            found = IncrementScan.upTo(open, Long.MAX_VALUE, Long.MAX_VALUE).end();
+        } else if (open.hasMarks()) {
             found = Mark.last(open.plain());
         } else if (told != null && told.bytes() <= size) {
             found = told;

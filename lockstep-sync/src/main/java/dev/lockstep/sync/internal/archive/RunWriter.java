@@ -78,7 +78,7 @@ public final class RunWriter implements AutoCloseable {
             Files.deleteIfExists(index.path());
         }
         if (files.stream().noneMatch(file -> file.plain().equals(former.plain()))) {
-            Files.deleteIfExists(former.plain());
+            Files.deleteIfExists(former.onDisk());
         }
     }
 
@@ -96,7 +96,7 @@ public final class RunWriter implements AutoCloseable {
         RunFile own = RunFile.open(folder, former.number(), former.start(), session);
         Path draft = PrivateFiles.draft(own.plain());
         try (FileChannel to = PrivateFiles.create(draft);
-                InputStream from = Files.newInputStream(former.plain())) {
+                InputStream from = PrivateFiles.read(former.plain())) {
             while (bytes < end.bytes()) {
                 byte[] chunk = from.readNBytes((int) Math.min(CHUNK, end.bytes() - bytes));
                 if (chunk.length == 0) {

@@ -35,6 +35,8 @@ public final class Incidents {
     /** A source that shrinks more slowly than by half in this time is left alone. */
     private static final Duration MEMORY = Duration.ofDays(1);
 
+    private static final String NO_MOMENT = ", and the backup has no moment from before that";
+
     /**
      * A command in the stream of a shard.
      *
@@ -165,6 +167,8 @@ public final class Incidents {
                     flushed.stream().map(Flush::what).distinct().collect(Collectors.joining(". ")),
                     lostMost || (left >= 0 && 2 * left < beforeFlush.keys()));
             add(backup, folder, flushed.get(0).command.toLowerCase(Locale.ROOT), beforeFlush, incident, warnings);
+        } else if (!flushed.isEmpty()) {
+            warnings.accept(flushed.get(0).what() + NO_MOMENT);
         }
         for (Loss loss : lost) {
             Moment full = backup.lastBefore((moment, runs) -> !moment.time().isAfter(loss.full.time()))
@@ -174,7 +178,7 @@ public final class Incidents {
             if (full != null && !isTold) {
                 add(backup, folder, "loss", full, loss.incident, warnings);
             } else if (full == null) {
-                warnings.accept(loss.incident.what() + ", and the backup has no moment from before that");
+                warnings.accept(loss.incident.what() + NO_MOMENT);
             }
         }
         synchronized (this) {

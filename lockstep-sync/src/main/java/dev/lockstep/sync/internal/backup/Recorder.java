@@ -72,6 +72,7 @@ public final class Recorder {
     private volatile @Nullable Path run;
     private volatile boolean stopped;
     private volatile boolean due;
+    private volatile boolean streams;
     private volatile boolean hasUnknownCommand;
     private final AtomicBoolean closes = new AtomicBoolean();
     private volatile long start = -1;
@@ -101,9 +102,9 @@ public final class Recorder {
         return run;
     }
 
-    /** Whether its run should be followed by a new one. */
+    /** Whether its run should be followed by a new one. Not while it connects: the source may send it a new snapshot anyway. */
     public boolean isDue() {
-        return due;
+        return due && streams;
     }
 
     /** Whether its run has a command that no other server may know. */
@@ -262,6 +263,7 @@ public final class Recorder {
                 more = !readAWhile(stream, writer, generation) || !replaced;
                 Instant now = context.clock.instant();
                 writer.commit(now, closes.getAndSet(false));
+                streams = source.state() instanceof SourceState.Streaming state && state.generation() == generation;
                 due = writer.isDue(context.every, now);
                 end = writer.end().offset();
                 pauseAfterSnapshot = now.isAfter(began.plusSeconds(60)) ? PAUSE : pauseAfterSnapshot;

@@ -164,6 +164,20 @@ class MomentChoiceTest {
     }
 
     @Test
+    void aCopyMayHaveAnIncrementPackedThatItsIndexCallsOpen() throws Exception {
+        try (MadeBackup made = new MadeBackup(folder(), START)) {
+            made.shard(0).snapshot("a").write("SET", "key", "1");
+            made.moment();
+            Path index = MadeBackup.files(folder(), ".*index.*").get(0);
+            byte[] early = Files.readAllBytes(index);
+            made.stop(true, List.of());
+            Files.write(index, early);
+        }
+
+        assertThat(MadeBackup.data(MadeBackup.choice(folder()).latest())).endsWith("a 1;");
+    }
+
+    @Test
     void aChangedValueInAnOpenIncrementIsFound() throws Exception {
         Instant before;
         try (MadeBackup made = new MadeBackup(folder(), START)) {
