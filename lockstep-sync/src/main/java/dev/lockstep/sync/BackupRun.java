@@ -1,5 +1,6 @@
 package dev.lockstep.sync;
 
+
 import dev.lockstep.sync.internal.archive.Archive;
 import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.archive.ClosedFiles;
@@ -66,7 +67,7 @@ final class BackupRun {
         this.tidying = new Tidying(
                 context,
                 log,
-                new ClosedFiles(archive.folder(), choices.packs, choices.after, choices.uploadLag, clock),
+                new ClosedFiles(archive.folder(), choices.packs, choices.after, choices.uploadLag, clock, this::warn),
                 choices.deletes);
     }
 

@@ -1,5 +1,8 @@
 package dev.lockstep.sync.internal.archive;
 
+import java.util.Collections;
+import java.util.function.Consumer;
+
 import java.io.IOException;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
@@ -30,6 +33,7 @@ public final class ClosedFiles {
     private final boolean packs;
     private final List<String> command;
     private final Clock clock;
+    private final Consumer<String> warnings;
     private final Set<String> handed = new HashSet<>();
     private final Set<String> present = new HashSet<>();
     private UploadNote upload;
@@ -38,11 +42,12 @@ public final class ClosedFiles {
      * @param command the program and its first arguments; none to hand nothing on
      * @param lag by how much its copy is meant to be behind at most
      */
-    public ClosedFiles(Path folder, boolean packs, List<String> command, Duration lag, Clock clock) throws IOException {
+    public ClosedFiles(Path folder, boolean packs, List<String> command, Duration lag, Clock clock, Consumer<String> warnings) throws IOException {
         this.folder = folder;
         this.packs = packs;
         this.command = command;
         this.clock = clock;
+        this.warnings = warnings;
         String program = CheckedText.sum(String.join("\0", command));
         UploadNote former = UploadNote.read(folder).orElse(null);
         boolean isSame = former != null && former.program().equals(program);
@@ -186,7 +191,14 @@ public final class ClosedFiles {
                 .start();
         try {
             process.getOutputStream().close();
-            boolean ended = process.waitFor(LONGEST_COMMAND.toSeconds(), TimeUnit.SECONDS);
+            Duration waited = Duration.ZERO;
+            Duration step = Collections.min(List.of(upload.lag(), Duration.ofHours(1)));
+            while (waited.compareTo(LONGEST_COMMAND) < 0 && !process.waitFor(step.toMillis(), TimeUnit.MILLISECONDS)) {
+                waited = waited.plus(step);
+                warnings.accept(command.get(0) + " " + name + " has run for " + waited.toSeconds()
+                        + " s. Until it ends, no other file is handed on, packed or deleted. It is stopped after six hours");
+            }
+            boolean ended = !process.isAlive();
             if (!ended || process.exitValue() != 0) {
                 throw new IOException(command.get(0) + " " + name
                         + (ended ? " ended with exit code " + process.exitValue() : " did not end within six hours"));

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.archive;
 
+
 import dev.lockstep.sync.internal.command.CommandStream;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Unit;
@@ -143,7 +144,7 @@ public final class MadeBackup implements AutoCloseable {
         BackupFolder backup = BackupFolder.open(folder);
         Instant horizon = now.minus(archive.keep());
         Retention.list(archive, backup, horizon, log.open());
-        new ClosedFiles(folder, packs, after, Duration.ofMinutes(1), Clock.fixed(now, ZoneOffset.UTC))
+        new ClosedFiles(folder, packs, after, Duration.ofMinutes(1), Clock.fixed(now, ZoneOffset.UTC), warning -> {})
                 .turn(backup, log.open());
         Retention.apply(backup, horizon, Set.of());
     }

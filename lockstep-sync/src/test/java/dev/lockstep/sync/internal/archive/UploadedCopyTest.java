@@ -1,5 +1,12 @@
 package dev.lockstep.sync.internal.archive;
 
+import java.time.Clock;
+import java.util.function.Consumer;
+import java.time.Duration;
+import java.nio.file.Files;
+import java.nio.file.StandardOpenOption;
+
+import org.junit.jupiter.api.Assertions;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
@@ -89,6 +96,19 @@ class UploadedCopyTest {
             assertThat(BackupFolder.open(copy()).latestTime()).contains(closed);
             assertThat(at(closed)).endsWith("a 1;");
         }
+    }
+
+    @Test
+    void aProgramThatOutlastsTheLagIsWarnedOf() throws Exception {
+        Path folder = temp.resolve("backup");
+        Path warned = temp.resolve("warned");
+        MadeBackup.night(folder, START, null, "a");
+        List<String> waitsForTheWarning = List.of("timeout", "60", "sh", "-c", "until [ -e \"$0\" ]; do sleep 0.01; done", warned.toString());
+        Consumer<String> warnings = text -> Assertions.assertDoesNotThrow(() -> Files.writeString(warned, text, StandardOpenOption.CREATE, StandardOpenOption.APPEND));
+
+        new ClosedFiles(folder, false, waitsForTheWarning, Duration.ofMillis(50), Clock.systemUTC(), warnings).turn(BackupFolder.open(folder), new Serial(0, ""));
+
+        assertThat(warned).content().contains("base.rdb has run for");
     }
 
     @ParameterizedTest
