@@ -19,10 +19,20 @@ final class MemoryNeed {
     /** What an element takes more if the server does not pack it with the others. */
     private static final int UNPACKED = 12;
 
+    /** An entry of a hash table, with its share of the table. */
+    private static final int ENTRY = 28;
+
+    /** The head of a value. Small numbers share theirs. */
+    private static final int OBJECT = 16;
+
+    /** What a member of a sorted set takes at least for its score and its place in the order. */
+    private static final int RANK = 16;
+
     /** What servers commonly take for a key or an element beyond the least. */
     private static final int USUAL = 40;
 
     private final long[] sizes;
+    private final boolean hasEntries;
     private final long mostPacked;
     private final boolean compressesLists;
     private long sum;
@@ -37,8 +47,10 @@ final class MemoryNeed {
      * @param places the length of the table
      * @param mostPacked how many elements the server packs into one piece at most
      * @param compressesLists whether it may do so
+     * @param hasEntries whether it allocates an entry for each key of a hash table, as Redis does before 8.2
      */
-    MemoryNeed(int places, long mostPacked, boolean compressesLists) {
+    MemoryNeed(int places, long mostPacked, boolean compressesLists, boolean hasEntries) {
+        this.hasEntries = hasEntries;
         this.sizes = new long[places];
         this.mostPacked = mostPacked;
         this.compressesLists = compressesLists;
@@ -61,11 +73,24 @@ final class MemoryNeed {
     }
 
     /** A key of a snapshot. */
-    void value(byte[] key, ValueSize size) {
-        boolean isSure = !(size.isList() && compressesLists);
-        boolean isUnpacked = size.elements() > mostPacked;
-        add(key, KEY + key.length + (isSure ? size.bytes() : 0) + (isUnpacked ? UNPACKED * size.elements() : 0));
+    void value(byte[] key, ValueSize size, boolean expires) {
+        boolean isSure = !(size.kind() == ValueSize.Kind.LIST && compressesLists);
+        long unpacked = switch (size.kind()) {
+            case HASH -> hasEntries ? ENTRY : UNPACKED;
+            case SORTED_SET -> hasEntries ? ENTRY + RANK + 3 * Long.BYTES : UNPACKED + RANK;
+            case LIST, OTHER -> UNPACKED;
+        };
+        long expiry = !expires ? 0 : hasEntries ? ENTRY : Long.BYTES;
+        add(
+                key,
+                ofKey(key, isSure ? size.bytes() : 0)
+                        + expiry
+                        + (size.elements() > mostPacked ? unpacked * size.elements() : 0));
         more += USUAL + (isSure ? 0 : size.bytes()) + (size.elements() > 128 ? USUAL * size.elements() : 0);
+    }
+
+    private long ofKey(byte[] key, long value) {
+        return key.length + value + (hasEntries ? ENTRY + (value > 0 ? OBJECT : 0) : KEY);
     }
 
     /** A command in its {@link PlainForm}. */
@@ -102,16 +127,7 @@ final class MemoryNeed {
                 }
             }
             case ZADD, GEOADD -> more += words.bytes() - key.length + USUAL;
-            case PEXPIREAT,
-                    PERSIST,
-                    HPEXPIREAT,
-                    HPERSIST,
-                    SETRANGE,
-                    SETBIT,
-                    XCLAIM,
-                    XACK,
-                    XGROUP_CREATE,
-                    XGROUP_SETID -> {}
+            case PEXPIREAT, HPEXPIREAT, HPERSIST, SETRANGE, SETBIT, XCLAIM, XACK, XGROUP_CREATE, XGROUP_SETID -> {}
             case HDEL, SREM, ZREM -> {
                 more = Math.max(0, more - (words.bytes() - key.length + USUAL));
                 clear(key);
@@ -132,7 +148,7 @@ final class MemoryNeed {
     private static long text(CommandWords words, int from, int to) {
         long bytes = 0;
         for (int i = from; i < to; i++) {
-            bytes += ValueSize.ofText(words.view(i).remaining());
+            bytes += ValueSize.ofText(words.view(i));
         }
         return bytes;
     }
@@ -140,7 +156,7 @@ final class MemoryNeed {
     private void set(byte[] key, long bytes) {
         beforeWrite();
         clear(key);
-        add(key, KEY + key.length + bytes);
+        add(key, ofKey(key, bytes));
     }
 
     private void grow(byte[] key, long bytes) {

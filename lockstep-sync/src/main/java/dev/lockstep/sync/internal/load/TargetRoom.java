@@ -61,7 +61,10 @@ final class TargetRoom {
                                 "*set-max-*-entries",
                                 Long.MAX_VALUE,
                                 setting(node, "hash-max-*-entries", Long.MAX_VALUE, 0)),
-                        setting(node, "list-compress-depth", 1, 0) > 0);
+                        setting(node, "list-compress-depth", 1, 0) > 0,
+                        facts.text("valkey_version").isEmpty()
+                                && facts.number("arch_bits") == Long.SIZE
+                                && ServerFacts.line(facts.info(), "redis_version") < 802);
                 limited.put(primary, new Node(facts, need, evicts));
             }
         }
@@ -87,7 +90,7 @@ final class TargetRoom {
                 && (expireAt < 0
                         || (!node.evictsExpiring
                                 && expireAt - SOON_MILLIS > context.wallClock().getAsLong()))) {
-            node.need.value(key, value.size());
+            node.need.value(key, value.size(), expireAt >= 0);
         }
     }
 
@@ -138,7 +141,8 @@ final class TargetRoom {
                     + (facts.mayEvict() && !choices.allowsEviction()
                             ? ". For a cache that may lose keys, use --allow-eviction"
                             : "");
-            if (need.least() > room) {
+            // A server without that field is of another make, and may keep its data in any way.
+            if (need.least() > room && empty > 0) {
                 throw new OperatorNeededException(
                         "The load needs at least " + size(need.least()) + " of memory, and " + has);
             }

@@ -9,9 +9,16 @@ import java.nio.ByteBuffer;
  * The least that a value takes in the memory of any server, in whichever encoding.
  *
  * @param elements how many a set, sorted set or hash has; each takes more unless the server packs them
- * @param isList whether it takes less in a server that compresses lists
  */
-public record ValueSize(long bytes, long elements, boolean isList) {
+public record ValueSize(long bytes, long elements, Kind kind) {
+
+    /** The types whose sizes depend on the server in different ways. */
+    public enum Kind {
+        LIST,
+        HASH,
+        SORTED_SET,
+        OTHER
+    }
 
     /** A text up to this length may be a number, which a server keeps in fewer bytes. */
     private static final int LONGEST_NUMBER = 20;
@@ -19,38 +26,51 @@ public record ValueSize(long bytes, long elements, boolean isList) {
     private static final int LONGEST_HEAD = 19;
     private static final int COMPRESSED = 0xc3;
 
-    /** For a string or an element of this length. */
-    public static long ofText(long length) {
-        return length > LONGEST_NUMBER ? length : length / 3;
+    /** For a string or an element. */
+    public static long ofText(ByteBuffer text) {
+        int length = text.remaining();
+        boolean mayBeNumber = length > 0
+                && length <= LONGEST_NUMBER
+                && text.get(text.limit() - 1) >= '0'
+                && text.get(text.limit() - 1) <= '9'
+                && text.get(text.position()) <= '9';
+        return mayBeNumber ? 0 : length;
+    }
+
+    private static long ofText(Piece piece) throws IOException, InterruptedException {
+        long length = length(piece);
+        return length == 0 || length > LONGEST_NUMBER ? length : ofText(ByteBuffer.wrap(piece.bytes()));
     }
 
     static ValueSize of(StoredValue value, RdbFormat target)
             throws IOException, InterruptedException, RetryLaterException {
         RdbType type = value.type();
         if (type == RdbType.STRING) {
-            return new ValueSize(ofText(length(new Piece.Encoded(value.bytes(), 0, value.length()))), 0, false);
+            return new ValueSize(ofText(new Piece.Encoded(value.bytes(), 0, value.length())), 0, Kind.OTHER);
         }
         if (type.isStream() || type == RdbType.LIST_QUICKLIST_2 || type == RdbType.LIST_QUICKLIST) {
             long nodes = ofNodes(value);
             // A server turns ziplists into listpacks, which may be shorter.
-            return new ValueSize(type == RdbType.LIST_QUICKLIST ? nodes / 2 : nodes, 0, !type.isStream());
+            return new ValueSize(
+                    type == RdbType.LIST_QUICKLIST ? nodes / 2 : nodes, 0, type.isStream() ? Kind.OTHER : Kind.LIST);
         }
         boolean isHash = type.name().startsWith("HASH");
         if (!isHash && !type.name().startsWith("SET") && !type.name().startsWith("ZSET")) {
-            return new ValueSize(0, 0, false);
+            return new ValueSize(0, 0, Kind.OTHER);
         }
         boolean sharesNames = isHash && target.knows(RdbType.HASH_TEMPLATE_LISTPACK.since());
         long[] sum = {0, 0};
         try {
             Elements.of(value, (name, its, expireAt) -> {
-                sum[0] += 2 + (sharesNames ? 0 : ofText(length(name)));
-                sum[0] += isHash && its != null ? ofText(length(its)) : 0;
+                sum[0] += 2 + (sharesNames ? 0 : ofText(name));
+                sum[0] += isHash && its != null ? ofText(its) : 0;
                 sum[1] += sharesNames ? 0 : 1;
             });
         } catch (OperatorNeededException | RdbDamageException e) {
             // What was read so far is a lower bound too, and the target judges the value itself.
         }
-        return new ValueSize(sum[0], sum[1], false);
+        return new ValueSize(
+                sum[0], sum[1], isHash ? Kind.HASH : type.name().startsWith("ZSET") ? Kind.SORTED_SET : Kind.OTHER);
     }
 
     /** A server keeps the nodes of a list or a stream as they are. */

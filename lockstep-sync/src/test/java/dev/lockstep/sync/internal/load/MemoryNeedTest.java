@@ -11,7 +11,7 @@ class MemoryNeedTest {
     private static final String KILOBYTE = "x".repeat(1_000);
 
     private static long least(String... lines) {
-        MemoryNeed need = new MemoryNeed(1 << 16, 512, false);
+        MemoryNeed need = new MemoryNeed(1 << 16, 512, false, false);
         for (int i = 0; i < 1_000; i++) {
             for (String line : lines) {
                 need.command(CommandWords.of(
