@@ -83,7 +83,7 @@ public final class DataFile implements SnapshotBytes, StreamBytes, AutoCloseable
         long megabytes = Runtime.getRuntime().maxMemory() >> 20;
         return new OperatorNeededException(
                 "What follows byte " + at + " of " + path + " does not fit into Java's heap of " + megabytes
-                        + " MB. A command or a transaction must fit into it four times. Give Java more, for example"
+                        + " MB. A command or a transaction needs up to five times its size. Give Java more, for example"
                         + " with JDK_JAVA_OPTIONS=-Xmx" + 8 * megabytes + "m",
                 why);
     }

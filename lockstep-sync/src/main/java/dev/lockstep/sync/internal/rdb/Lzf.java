@@ -3,6 +3,9 @@ package dev.lockstep.sync.internal.rdb;
 /** The compression of strings in snapshots: runs of plain bytes, and references to what was decompressed before. */
 final class Lzf {
 
+    /** The longest reference has 3 bytes, and stands for 264. */
+    static final long MOST_GAIN = 88;
+
     private Lzf() {}
 
     /**

@@ -124,14 +124,16 @@ public final class RdbString {
             length = 0;
             return false;
         }
-        reserve((int) plain);
-        length = (int) plain;
         int start = lengthAt + headLength(buffer[lengthAt] & 0xff);
-        if (!Lzf.decompress(buffer, start, end, scratch, length)) {
-            length = 0;
-            throw new RdbDamageException("a compressed string does not give the " + plain + " bytes that it says");
+        if (plain <= Lzf.MOST_GAIN * (end - start)) {
+            reserve((int) plain);
+            length = (int) plain;
+            if (Lzf.decompress(buffer, start, end, scratch, length)) {
+                return true;
+            }
         }
-        return true;
+        length = 0;
+        throw new RdbDamageException("a compressed string does not give the " + plain + " bytes that it says");
     }
 
     private void reserve(int bytes) {
