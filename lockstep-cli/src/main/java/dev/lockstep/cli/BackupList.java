@@ -65,7 +65,7 @@ record BackupList(
 
     void print(Output output) {
         output.line("Backup of " + deployment
-                + (keepSeconds == null ? "" : ", which keeps " + Durations.text(Duration.ofSeconds(keepSeconds)))
+                + (keepSeconds == null ? "" : ", made with --keep " + Durations.text(Duration.ofSeconds(keepSeconds)))
                 + ". This list compares no checksums; verify does.");
         Table table = new Table("FROM", "TO", ">KEYS FROM", ">KEYS TO", ">SIZE", "THEN");
         for (Period period : periods) {

@@ -1,6 +1,5 @@
 package dev.lockstep.sync;
 
-
 import dev.lockstep.sync.internal.archive.Archive;
 import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.archive.ClosedFiles;
@@ -15,7 +14,6 @@ import dev.lockstep.sync.internal.backup.Tidying;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.io.IOException;
-import java.nio.file.Path;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
@@ -40,9 +38,8 @@ final class BackupRun {
     private final Recorders recorders;
     private final Closing closing;
     private final Tidying tidying;
+    private final ClosedFiles closed;
     private final Set<String> reportedDamage = new HashSet<>();
-    private volatile Set<Path> written = Set.of();
-    private volatile boolean mayDelete;
     private BackupFolder backup;
     private Instant reportedGap;
     private Instant unsettledAt;
@@ -64,11 +61,9 @@ final class BackupRun {
                 archive, choices.every, clock, incidents, source.names(), choices.listener::event, this::warn);
         this.recorders = new Recorders(context, source.streams(clock));
         this.closing = new Closing(log, recorders, choices.uploadLag, began);
-        this.tidying = new Tidying(
-                context,
-                log,
-                new ClosedFiles(archive.folder(), choices.packs, choices.after, choices.uploadLag, clock, this::warn),
-                choices.deletes);
+        this.tidying = new Tidying(context, log, choices.deletes);
+        this.closed = new ClosedFiles(
+                archive.folder(), choices.packs, choices.after, choices.uploadLag, clock, tidying::delayed);
     }
 
     void backUp(boolean once) throws IOException, InterruptedException {
@@ -116,7 +111,8 @@ final class BackupRun {
         backup = backup.reopen();
         backup.force(); // a recorder that has failed has not closed its increment
         incidents.name(backup, archive.folder(), Instant.MAX, choices.listener::warning);
-        tidying.turn(written, backup.latestOf(archive.session()).isPresent());
+        tidying.spare(recorders.runs(), backup.latestOf(archive.session()).isEmpty());
+        tidying.turn(closed);
     }
 
     /** Each turn reads what describes the whole folder, so a large one gets fewer turns. */
@@ -133,7 +129,6 @@ final class BackupRun {
             return false;
         }
         recorders.turn(source.shards(), backup);
-        written = recorders.runs();
         Instant now = clock.instant();
         Instant latest = backup.latestOf(archive.session()).orElse(null);
         report(latest, now);
@@ -146,8 +141,11 @@ final class BackupRun {
             }
             warn("The moments of the backup cannot be written: " + e.getMessage());
         }
-        mayDelete = !incidents.hasUnnamed()
-                && (latest != null || began.plus(BackupFolder.LONGEST_DELAY).isBefore(now));
+        tidying.spare(
+                recorders.runs(),
+                incidents.hasUnnamed()
+                        || (latest == null
+                                && began.plus(BackupFolder.LONGEST_DELAY).isAfter(now)));
         unsettledAt = recorders.areSettled() && !unsettledAt.isAfter(now) ? unsettledAt : now;
         return latest != null && latest.isAfter(unsettledAt);
     }
@@ -219,7 +217,7 @@ final class BackupRun {
         try {
             while (true) {
                 long since = clock.millis();
-                rest(tryTo(() -> tidying.turn(written, mayDelete)) ? 2 * SECOND : 15 * SECOND, since);
+                rest(tryTo(() -> tidying.turn(closed)) ? 2 * SECOND : 15 * SECOND, since);
             }
         } catch (InterruptedException e) {
             // the backup ends

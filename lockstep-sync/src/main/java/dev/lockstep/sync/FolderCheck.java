@@ -2,6 +2,7 @@ package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.archive.Cut;
+import dev.lockstep.sync.internal.file.Damage;
 import dev.lockstep.sync.internal.file.ServerFiles;
 import dev.lockstep.sync.internal.file.SoundData;
 import dev.lockstep.sync.internal.load.Findings;
@@ -10,10 +11,12 @@ import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Instant;
+import java.util.ArrayList;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
+import java.util.function.BiConsumer;
 import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
@@ -37,13 +40,17 @@ public record FolderCheck(FileCheck files, Optional<Instant> restores) {
                             .map(shard -> shard.files().name())
                             .collect(Collectors.toSet());
             boolean restores = latest != null;
+            List<Path> spoiled = new ArrayList<>();
+            BiConsumer<Path, String> found = (file, text) -> {
+                spoiled.add(file);
+                damage.add(text);
+            };
             long bytes = 0;
             long keys = 0;
             long commands = 0;
             report.begin(LoadListener.Phase.READ, 0);
-            for (ServerFiles server : backup != null
-                    ? backup.examine(damage::add, report::warn)
-                    : LoadFiles.at(List.of(path), report::warn)) {
+            for (ServerFiles server :
+                    backup != null ? backup.examine(found, report::warn) : LoadFiles.at(List.of(path), report::warn)) {
                 try (SoundData data = new SoundData(server)) {
                     data.read(report::advance);
                     data.warnings().forEach(report::warn);
@@ -53,6 +60,7 @@ public record FolderCheck(FileCheck files, Optional<Instant> restores) {
                     if ((data.damage() != null || !refused.damage().isEmpty()) && Files.exists(server.name())) {
                         damage.addAll(
                                 data.damage() != null ? List.of(data.damage().toString()) : refused.damage());
+                        Optional.ofNullable(data.damage()).map(Damage::file).ifPresent(spoiled::add);
                         restores &= !needed.contains(server.name());
                     }
                     bytes += data.bytes();
@@ -62,7 +70,7 @@ public record FolderCheck(FileCheck files, Optional<Instant> restores) {
             }
             return new FolderCheck(
                     new FileCheck(
-                            Optional.ofNullable(backup).map(BackupState::of),
+                            Optional.ofNullable(backup).map(whole -> BackupState.of(whole.without(spoiled))),
                             bytes,
                             keys,
                             commands,

@@ -29,6 +29,11 @@ public final class Load {
     @FunctionalInterface
     interface Search {
         List<ServerFiles> find(Consumer<String> warnings);
+
+        /** What to do if some of them are damaged. */
+        default String advice(List<Path> damaged) {
+            return "Take another copy of the files, or load what is before the damage with --salvage";
+        }
     }
 
     private final Search search;
@@ -162,7 +167,11 @@ public final class Load {
         try (NetworkThreads threads = NetworkThreads.start();
                 TopologyWatcher target = TopologyWatcher.open(settings.target(), threads.resources());
                 LoadFiles files = new LoadFiles(search.find(report::warn), report)) {
-            files.read(way.salvages);
+            files.read();
+            if (!way.salvages && !files.damage().isEmpty()) {
+                throw new OperatorNeededException(String.join(".\n", files.damage()) + ".\nThe target is unchanged. "
+                        + search.advice(files.damaged()));
+            }
             return new LoadRun(settings, files, report, choices()).run(target, loads);
         } catch (OperatorNeededException e) {
             throw SyncException.of(e);

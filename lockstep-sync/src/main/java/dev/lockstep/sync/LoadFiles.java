@@ -1,10 +1,10 @@
 package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.archive.BackupFolder;
+import dev.lockstep.sync.internal.file.Damage;
 import dev.lockstep.sync.internal.file.FileSearch;
 import dev.lockstep.sync.internal.file.ServerFiles;
 import dev.lockstep.sync.internal.file.SoundData;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.Objects;
@@ -30,18 +30,21 @@ final class LoadFiles implements AutoCloseable {
                 .toList();
     }
 
-    /** @throws OperatorNeededException if a file is damaged, and that is not allowed */
-    void read(boolean allowsDamage) throws InterruptedException {
+    /** Reads each server's files up to their first damage. */
+    void read() throws InterruptedException {
         report.begin(LoadListener.Phase.READ, 0);
         for (SoundData server : servers) {
             server.read(report::advance);
             server.warnings().forEach(report::warn);
         }
-        if (!allowsDamage && !damage().isEmpty()) {
-            throw new OperatorNeededException(String.join(".\n", damage())
-                    + ".\nThe target is unchanged. Take another copy of the files, or load what is before the damage with"
-                    + " --salvage");
-        }
+    }
+
+    List<Path> damaged() {
+        return servers.stream()
+                .map(SoundData::damage)
+                .filter(Objects::nonNull)
+                .map(Damage::file)
+                .toList();
     }
 
     List<SoundData> servers() {

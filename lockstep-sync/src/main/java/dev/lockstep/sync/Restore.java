@@ -4,6 +4,7 @@ import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.archive.Cut;
 import dev.lockstep.sync.internal.archive.MomentChoice;
 import dev.lockstep.sync.internal.archive.PlainFolder;
+import dev.lockstep.sync.internal.file.ServerFiles;
 import dev.lockstep.sync.internal.file.SoundData;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.Deployment;
@@ -15,6 +16,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalLong;
+import java.util.function.Consumer;
 import java.util.function.Function;
 
 /**
@@ -31,7 +33,10 @@ public final class Restore {
 
     private final Cut cut;
 
-    private Restore(Cut cut) {
+    private final BackupFolder backup;
+
+    private Restore(BackupFolder backup, Cut cut) {
+        this.backup = backup;
         this.cut = cut;
     }
 
@@ -101,7 +106,8 @@ public final class Restore {
 
         private Restore choose(Function<MomentChoice, Cut> choice) {
             try {
-                return new Restore(choice.apply(new MomentChoice(BackupFolder.open(folder), salvages)));
+                BackupFolder backup = BackupFolder.open(folder);
+                return new Restore(backup, new MomentChoice(backup, salvages).make(choice));
             } catch (OperatorNeededException e) {
                 throw SyncException.of(e);
             }
@@ -143,7 +149,18 @@ public final class Restore {
     }
 
     private Load load(Deployment target, OptionalLong then) {
-        return Load.of(cut::files, target, then).salvage(!cut.salvaged().isEmpty());
+        Load.Search search = new Load.Search() {
+            @Override
+            public List<ServerFiles> find(Consumer<String> warnings) {
+                return cut.files(warnings);
+            }
+
+            @Override
+            public String advice(List<Path> damaged) {
+                return MomentChoice.advice(backup, damaged, cut.time());
+            }
+        };
+        return Load.of(search, target, then).salvage(!cut.salvaged().isEmpty());
     }
 
     /**
@@ -162,9 +179,10 @@ public final class Restore {
     public List<ServerFolder> into(Path folder, LoadListener listener) throws InterruptedException {
         LoadReport report = new LoadReport(listener, System::nanoTime);
         try (LoadFiles files = new LoadFiles(cut.files(report::warn), report)) {
-            files.read(true);
+            files.read();
             if (!files.damage().isEmpty()) {
-                throw new SyncException(String.join(".\n", files.damage()) + ".\nChoose an earlier moment");
+                throw new SyncException(String.join(".\n", files.damage()) + ".\n"
+                        + MomentChoice.advice(backup, files.damaged(), cut.time()));
             }
             Map<String, SoundData> shards = new LinkedHashMap<>();
             cut.shards()

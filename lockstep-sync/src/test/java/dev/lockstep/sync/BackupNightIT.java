@@ -9,7 +9,9 @@ import dev.lockstep.sync.internal.archive.MadeBackup;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.internal.KeySlot;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
@@ -130,6 +132,33 @@ class BackupNightIT {
 
             assertThat(FolderCheck.of(copy, LoadListener.NONE).restores())
                     .hasValueSatisfying(time -> assertThat(time).isAfterOrEqualTo(reaches));
+        }
+    }
+
+    @Test
+    void anUploadThatHangsDoesNotFillTheDisk() throws Exception {
+        Duration second = Duration.ofSeconds(1);
+        try (LocalDeployment source =
+                LocalRedis.standalone().config("repl-diskless-sync-delay", "0").start()) {
+            Path hangs = Files.createTempFile(folder, "hangs", "");
+            Path dir = folder.resolve("backup");
+            List<String> upload = List.of("sh", "-c", "while [ -e \"$0\" ]; do sleep 0.1; done", hangs.toString());
+            try (RunningBackup running = new RunningBackup(
+                    RunningBackup.of(source, dir)
+                            .every(second)
+                            .keep(second)
+                            .uploadLag(second)
+                            .after(upload),
+                    dir)) {
+                try {
+                    Awaitility.await().atMost(RunningBackup.BOUND).until(() -> {
+                        source.primary().command("INCR", "count");
+                        return running.warnings.toString().contains("so it was deleted");
+                    });
+                } finally {
+                    Files.delete(hangs);
+                }
+            }
         }
     }
 }

@@ -13,10 +13,13 @@ import java.nio.file.attribute.BasicFileAttributes;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.Collection;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Set;
+import java.util.function.BiConsumer;
 import java.util.function.BiPredicate;
 import java.util.function.Consumer;
 import java.util.stream.Collectors;
@@ -57,9 +60,9 @@ public final class BackupFolder {
     private final FolderReader files;
     private final Timeline timeline;
 
-    private BackupFolder(Path folder, Map<Path, MomentFile> known) throws IOException {
+    private BackupFolder(Path folder, Map<Path, MomentFile> known, Set<Path> spoiled) throws IOException {
         this.folder = folder;
-        this.files = new FolderReader(folder, known);
+        this.files = new FolderReader(folder, known, spoiled);
         this.timeline = timeline(Run::holds, files.byClock);
     }
 
@@ -80,21 +83,39 @@ public final class BackupFolder {
     }
 
     public static BackupFolder open(Path folder) {
-        return open(folder, Map.of());
+        return open(folder, Map.of(), Set.of());
     }
 
     /** The folder as it is now. It does not read the files of moments again that have kept their sizes. */
     public BackupFolder reopen() {
-        return open(folder, momentFiles().stream().collect(Collectors.toMap(MomentFile::path, file -> file)));
+        return open(folder, momentFiles().stream().collect(Collectors.toMap(MomentFile::path, file -> file)), Set.of());
     }
 
-    private static BackupFolder open(Path folder, Map<Path, MomentFile> known) {
+    /** The folder as it is for one who has read these files of data, and found them damaged. */
+    public BackupFolder without(Collection<Path> spoiled) {
+        return spoiled.isEmpty()
+                ? this
+                : open(
+                        folder,
+                        Map.of(),
+                        Stream.concat(files.spoiled.stream(), spoiled.stream()).collect(Collectors.toSet()));
+    }
+
+    /** The latest sound moment that is not after the time of another. */
+    public Optional<Instant> latestUpTo(Instant moment) {
+        return timeline.asked()
+                .filter(one -> !one.first().time().isAfter(moment))
+                .map(one -> one.last().time().isBefore(moment) ? one.last().time() : moment)
+                .max(Comparator.naturalOrder());
+    }
+
+    private static BackupFolder open(Path folder, Map<Path, MomentFile> known, Set<Path> spoiled) {
         if (isAbsent(folder)) {
             throw new OperatorNeededException(folder + " is no backup: it has no file " + FolderHead.FILE
                     + ". Name the folder that lockstep backup got as --dir");
         }
         try {
-            return new BackupFolder(folder, known);
+            return new BackupFolder(folder, known, spoiled);
         } catch (IOException e) {
             throw unreadable(folder, e);
         }
@@ -260,14 +281,14 @@ public final class BackupFolder {
     /**
      * Reads all lines of moments, and the open increments. Returns the files of each run, as far as their sizes are right.
      *
-     * @param damage learns of what {@link #damage} cannot see
+     * @param damage learns of each file in which {@link #damage} cannot see that
      */
-    public List<ServerFiles> examine(Consumer<String> damage, Consumer<String> warnings) {
+    public List<ServerFiles> examine(BiConsumer<Path, String> damage, Consumer<String> warnings) {
         List<ServerFiles> all = new ArrayList<>();
         try {
             for (MomentFile file : momentFiles()) {
                 try {
-                    Optional.ofNullable(file.all().damage()).ifPresent(damage);
+                    Optional.ofNullable(file.all().damage()).ifPresent(text -> damage.accept(file.path(), text));
                 } catch (NoSuchFileException e) {
                     // a running backup has just deleted it
                 }

@@ -1,8 +1,5 @@
 package dev.lockstep.sync.internal.archive;
 
-import java.util.Collections;
-import java.util.function.Consumer;
-
 import java.io.IOException;
 import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
@@ -13,6 +10,7 @@ import java.nio.file.StandardOpenOption;
 import java.time.Clock;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Collections;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
@@ -29,11 +27,17 @@ public final class ClosedFiles {
     private static final String HANDED = ".handed";
     private static final Duration LONGEST_COMMAND = Duration.ofHours(6);
 
+    /** Learns again and again of a call that has outlasted the lag. It may delete files, and write the head. */
+    public interface Delay {
+        void lasts(String warning) throws IOException;
+    }
+
     private final Path folder;
+    private boolean wasDelayed;
     private final boolean packs;
     private final List<String> command;
     private final Clock clock;
-    private final Consumer<String> warnings;
+    private final Delay delay;
     private final Set<String> handed = new HashSet<>();
     private final Set<String> present = new HashSet<>();
     private UploadNote upload;
@@ -42,12 +46,13 @@ public final class ClosedFiles {
      * @param command the program and its first arguments; none to hand nothing on
      * @param lag by how much its copy is meant to be behind at most
      */
-    public ClosedFiles(Path folder, boolean packs, List<String> command, Duration lag, Clock clock, Consumer<String> warnings) throws IOException {
+    public ClosedFiles(Path folder, boolean packs, List<String> command, Duration lag, Clock clock, Delay delay)
+            throws IOException {
         this.folder = folder;
         this.packs = packs;
         this.command = command;
         this.clock = clock;
-        this.warnings = warnings;
+        this.delay = delay;
         String program = CheckedText.sum(String.join("\0", command));
         UploadNote former = UploadNote.read(folder).orElse(null);
         boolean isSame = former != null && former.program().equals(program);
@@ -88,6 +93,7 @@ public final class ClosedFiles {
                 .toList();
         try {
             present.clear();
+            wasDelayed = false;
             for (RunFile file : data) {
                 hand(file.onDisk());
             }
@@ -98,7 +104,10 @@ public final class ClosedFiles {
                     .toList()) {
                 hand(file.path());
             }
-            hand(folder.resolve(FolderHead.FILE));
+            // After a delay it may list files that this turn has not seen.
+            if (!wasDelayed || upload.reaches() == null) {
+                hand(folder.resolve(FolderHead.FILE));
+            }
         } catch (IOException e) {
             if (!Thread.currentThread().isInterrupted()) {
                 note(upload.failing(String.valueOf(e.getMessage()), clock.instant()));
@@ -192,11 +201,12 @@ public final class ClosedFiles {
         try {
             process.getOutputStream().close();
             Duration waited = Duration.ZERO;
-            Duration step = Collections.min(List.of(upload.lag(), Duration.ofHours(1)));
+            Duration step = Collections.min(List.of(upload.lag(), Duration.ofMinutes(10)));
             while (waited.compareTo(LONGEST_COMMAND) < 0 && !process.waitFor(step.toMillis(), TimeUnit.MILLISECONDS)) {
                 waited = waited.plus(step);
-                warnings.accept(command.get(0) + " " + name + " has run for " + waited.toSeconds()
-                        + " s. Until it ends, no other file is handed on, packed or deleted. It is stopped after six hours");
+                wasDelayed = true;
+                delay.lasts(command.get(0) + " " + name + " has run for " + waited.toSeconds()
+                        + " s, and other files wait for it. It is stopped after six hours");
             }
             boolean ended = !process.isAlive();
             if (!ended || process.exitValue() != 0) {

@@ -36,16 +36,21 @@ final class FolderReader {
     /** The entries of the list that the folder does not bear out. */
     final Map<String, FolderHead.Listed> unmet = new HashMap<>();
 
+    final Set<Path> spoiled;
     boolean wasCopiedEarly;
     long highestNumber;
 
     private final Path folder;
     private final Map<Path, MomentFile> known;
 
-    /** @param known files of moments that need not be read again if their sizes are the same */
-    FolderReader(Path folder, Map<Path, MomentFile> known) throws IOException {
+    /**
+     * @param known files of moments that need not be read again if their sizes are the same
+     * @param spoiled files of data that are known to be damaged
+     */
+    FolderReader(Path folder, Map<Path, MomentFile> known, Set<Path> spoiled) throws IOException {
         this.folder = folder;
         this.known = known;
+        this.spoiled = spoiled;
         // The head lists only what is there already, and moments precede their writes. So this order sees no false
         // damage.
         this.head = FolderHead.read(folder);
@@ -118,7 +123,7 @@ final class FolderReader {
             try {
                 RunIndex index = RunIndex.read(paths.get(i));
                 if (found.stream().noneMatch(later -> index.isContinuedBy(later.index()))) {
-                    found.add(0, new Run(shard, serial, index, i == paths.size() - 1));
+                    found.add(0, new Run(shard, serial, index, i == paths.size() - 1, spoiled));
                 }
             } catch (NoSuchFileException e) {
                 wrong.add(new Damage(run, e.getFile() + " is missing"));

@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.archive;
 
 import java.time.Instant;
+import java.util.Locale;
 
 /**
  * Why a backup has named a moment by itself: the source lost keys just after it. Immutable.
@@ -14,6 +15,11 @@ public record Incident(Instant time, String what, boolean lostMost) {
     public static final int FEW_KEYS = 100;
 
     static final String WORD = "before ";
+
+    /** A number of keys, for people. */
+    public static String count(long keys) {
+        return String.format(Locale.ROOT, "%,d", keys);
+    }
 
     static Incident parse(String line) {
         String[] words = CheckedText.words(line, 4);

@@ -9,11 +9,14 @@ import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
 import java.util.BitSet;
+import java.util.Collection;
 import java.util.Comparator;
+import java.util.LinkedHashMap;
 import java.util.List;
-import java.util.Objects;
+import java.util.Map;
 import java.util.Optional;
 import java.util.TreeSet;
+import java.util.function.Function;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
@@ -24,6 +27,8 @@ import org.jspecify.annotations.Nullable;
  * message names the nearest ones. Immutable.
  */
 public final class MomentChoice {
+    private static final String LAST_RESORT = ". As a last resort, --salvage restores each shard as far as it goes";
+
     private final BackupFolder backup;
     private final Timeline timeline;
     private final boolean salvages;
@@ -51,13 +56,28 @@ public final class MomentChoice {
         this.salvages = salvages;
     }
 
+    /**
+     * Makes one of the choices below. A salvage first compares the checksums of the files that it would take, since others may be better.
+     */
+    public Cut make(Function<MomentChoice, Cut> choice) {
+        Cut cut = choice.apply(this);
+        List<Path> spoiled = new ArrayList<>();
+        for (Cut.Shard shard : salvages ? cut.shards() : List.<Cut.Shard>of()) {
+            shard.files().parts().stream()
+                    .filter(part -> !backup.files().spoiled.contains(part.path()) && RunFile.isSpoiled(part))
+                    .forEach(part -> spoiled.add(part.path()));
+        }
+        return spoiled.isEmpty() ? cut : new MomentChoice(backup.without(spoiled), true).make(choice);
+    }
+
     /** The latest moment. It is refused if damage may hide a later one. */
     public Cut latest() {
         return choose(Instant.MAX, () -> {
             Timeline.Stretch last = timeline.latest().orElseThrow(() -> lacking("has no moment yet", null, List.of()));
             Instant time = last.last().time();
             if (mayHideLater(last)) {
-                throw lacking("cannot restore its latest moment", time.plusMillis(1), List.of());
+                throw new Lacking(begin("may have lost its latest moments") + "The latest that it can restore is "
+                        + time + ": choose that with --until" + orSalvage());
             }
             List<String> warnings = new ArrayList<>();
             Instant written = lastWritten(last);
@@ -132,10 +152,11 @@ public final class MomentChoice {
         return Stream.concat(pinned.stream(), timeline.stretches().stream())
                 .filter(one -> latest.keys() >= 0 && one.last().keys() > 2 * latest.keys() + Incident.FEW_KEYS)
                 .reduce((chosen, later) -> pinned.filter(chosen::equals).orElse(later))
-                .map(one -> "The latest moment has only " + latest.keys() + " keys, and the moment "
+                .map(one -> "The latest moment has only " + Incident.count(latest.keys()) + " keys, and the moment "
                         + (one.file().name().isEmpty()
                                 ? one.last().time()
-                                : one.file().name()) + " has " + one.last().keys()
+                                : one.file().name()) + " has "
+                        + Incident.count(one.last().keys())
                         + ". --list shows all, and --until chooses one");
     }
 
@@ -263,7 +284,9 @@ public final class MomentChoice {
                             .mapToObj(i -> "'" + asked + "#" + (i + 1) + "'"
                                     + (found.get(i).moment.keys() < 0
                                             ? ""
-                                            : " with " + found.get(i).moment.keys() + " keys"))
+                                            : " with "
+                                                    + Incident.count(
+                                                            found.get(i).moment.keys()) + " keys"))
                             .collect(Collectors.joining(", or ")));
         }
         return found.get(Math.max(0, occurrence - 1));
@@ -294,17 +317,18 @@ public final class MomentChoice {
                 .findFirst()
                 .orElseThrow(() -> new Lacking(begin("cannot restore its moment " + time) + content.damage()
                         + ". Choose an earlier time" + orSalvage()));
-        List<String> damage = new ArrayList<>();
+        Map<Path, String> damage = new LinkedHashMap<>();
         List<Cut.Shard> shards = new ArrayList<>();
         BitSet lacking = SlotSets.all();
         for (Run run : found.stretch.runs()) {
             Moment.Part shard = moment.shards().get(shards.size());
-            shards.add(Cut.Shard.of(run, run.upTo(shard.position().offset(), damage::add), shard.slots()));
+            shards.add(Cut.Shard.of(
+                    run, run.upTo(shard.position().offset(), (path, text) -> damage.put(path, text)), shard.slots()));
             lacking.andNot(shard.slots().all());
         }
         if (!damage.isEmpty()) {
-            throw new Lacking(begin("cannot restore its moment " + time) + damage.get(0)
-                    + ". Take the file from another copy of the backup, or choose an earlier time" + orSalvage());
+            throw new Lacking(begin("cannot restore its moment " + time) + String.join(". ", damage.values()) + ". "
+                    + advice(backup, damage.keySet(), time));
         }
         List<String> warnings = new ArrayList<>(given);
         if (!lacking.isEmpty()) {
@@ -316,6 +340,17 @@ public final class MomentChoice {
                 time, isNamed && file.incident() == null, isNamed ? file.name() : null, shards, warnings, List.of());
     }
 
+    /** What to do about a moment whose files have turned out to be damaged. */
+    public static String advice(BackupFolder backup, Collection<Path> spoiled, Instant moment) {
+        Instant other = backup.without(spoiled).latestUpTo(moment).orElse(null);
+        if (moment.equals(other)) {
+            return "An older snapshot has this moment too: add --salvage to use that";
+        }
+        return "Take another copy of the files"
+                + (other == null ? "" : ", or choose an earlier moment: the latest that does without them is " + other)
+                + LAST_RESORT;
+    }
+
     private String begin(String what) {
         StringBuilder text = new StringBuilder("The backup in " + backup.folder() + " " + what + ". ");
         backup.damage().stream().limit(3).forEach(line -> text.append(line).append(". "));
@@ -323,9 +358,7 @@ public final class MomentChoice {
     }
 
     private String orSalvage() {
-        return salvages || backup.runs().isEmpty()
-                ? ""
-                : ". As a last resort, --salvage restores each shard as far as it goes";
+        return salvages || backup.runs().isEmpty() ? "" : LAST_RESORT;
     }
 
     /** @param near the times of moments within a stretch, of which the timeline has only the ends */
@@ -337,9 +370,11 @@ public final class MomentChoice {
         if (time == null || usable.isEmpty()) {
             return new Lacking(begin(what) + "Expected a snapshot of every shard, and a moment after it" + orSalvage());
         }
-        return new Lacking(begin(what) + "Choose another time: the nearest before it is "
-                + Objects.toString(usable.floor(time), "none") + ", the nearest after it is "
-                + Objects.toString(usable.ceiling(time), "none")
+        String nearest = Stream.concat(
+                        Stream.ofNullable(usable.floor(time)).map(before -> "the nearest before it is " + before),
+                        Stream.ofNullable(usable.ceiling(time)).map(after -> "the nearest after it is " + after))
+                .collect(Collectors.joining(", "));
+        return new Lacking(begin(what) + "Choose another time: " + nearest
                 + (backup.damage().isEmpty() ? "" : orSalvage()));
     }
 }

@@ -10,7 +10,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Optional;
 import java.util.Set;
-import java.util.function.Consumer;
+import java.util.function.BiConsumer;
 import java.util.function.Predicate;
 import org.jspecify.annotations.Nullable;
 
@@ -27,19 +27,22 @@ public final class Run {
     private final List<RunFile> files = new ArrayList<>();
     /** Up to where the files should hold the stream. */
     private final Mark end;
-    /** Up to which offset they do, as far as their sizes tell; -1 without the snapshot. */
-    private final long intactEnd;
+    /** Up to where they do, as far as that is known; null without the snapshot. */
+    private final @Nullable Mark intact;
 
     private final @Nullable String damage;
 
-    /** @param isNewest whether no later process has continued the run */
-    Run(int shard, Serial serial, RunIndex index, boolean isNewest) throws IOException {
+    /**
+     * @param isNewest whether no later process has continued the run
+     * @param spoiled files that were read, and found to be damaged
+     */
+    Run(int shard, Serial serial, RunIndex index, boolean isNewest, Set<Path> spoiled) throws IOException {
         this.shard = shard;
         this.serial = serial;
         this.index = index;
         this.isNewest = isNewest;
         String found = null;
-        long intact = Long.MAX_VALUE;
+        RunFile damaged = null;
         for (RunFile file : index.files()) {
             String wrong = file.isClosed() && found == null ? file.damage() : null;
             if (wrong != null && wasCopiedEarly(file)) {
@@ -47,14 +50,29 @@ public final class Run {
                 break;
             }
             files.add(file);
-            if (wrong != null) {
-                found = wrong;
-                intact = file.number() == 0 ? -1 : file.start();
+            if (found == null && (wrong != null || spoiled.contains(file.plain()))) {
+                found = wrong != null ? wrong : file.onDisk() + " is damaged";
+                damaged = file;
             }
         }
         this.damage = found;
         this.end = last().isClosed() ? last().closedAt() : endOfOpen();
-        this.intactEnd = Math.min(intact, end.offset());
+        this.intact = damaged == null
+                ? end
+                : damaged.number() == 0 ? null : soundPart(damaged, spoiled.contains(damaged.plain()));
+    }
+
+    /** How far the marks of a damaged increment vouch for it. */
+    private Mark soundPart(RunFile file, boolean scans) throws IOException {
+        Mark last = null;
+        if (file.hasMarks() && Files.exists(file.onDisk())) {
+            last = scans
+                    ? IncrementScan.upTo(file, written(file), Long.MAX_VALUE).end()
+                    : Mark.last(file.plain());
+        }
+        return last != null && last.bytes() < written(file)
+                ? last
+                : files.get(file.number() - 1).closedAt();
     }
 
     private boolean wasCopiedEarly(RunFile file) throws IOException {
@@ -116,14 +134,20 @@ public final class Run {
         return end;
     }
 
+    /** Up to which offset its files hold the stream, as far as that is known; -1 without the snapshot. */
     long intactEnd() {
-        return intactEnd;
+        return intact == null ? -1 : intact.offset();
     }
 
     /** When the backup last wrote to it. */
     Instant writtenAt() {
         Mark told = index.told();
         return told == null ? end.time() : told.time();
+    }
+
+    /** Whether any bytes of its snapshot are left. */
+    boolean hasSnapshotFile() {
+        return files.get(0).onDisk().toFile().length() > 0;
     }
 
     /** The closed files that are there with their sizes, also those after a damaged one. */
@@ -160,7 +184,7 @@ public final class Run {
     }
 
     boolean holds(Position position) {
-        return position.offset() <= intactEnd && index.passes(position);
+        return position.offset() <= intactEnd() && index.passes(position);
     }
 
     /** Whether it holds a position without its open increment. */
@@ -188,13 +212,13 @@ public final class Run {
      *
      * @param damaged learns of damage in that one, before which the files then end
      */
-    List<ServerFiles.Part> upTo(long offset, Consumer<String> damaged) throws IOException {
+    List<ServerFiles.Part> upTo(long offset, BiConsumer<Path, String> damaged) throws IOException {
         List<ServerFiles.Part> parts = new ArrayList<>();
         for (RunFile file : needed(offset)) {
             long length = ServerFiles.Part.WHOLE;
             if (!file.isClosed() || offset < file.closedAt().offset()) {
                 IncrementScan.Result scan = IncrementScan.upTo(file, written(file), offset);
-                Optional.ofNullable(scan.damage()).ifPresent(damaged);
+                Optional.ofNullable(scan.damage()).ifPresent(text -> damaged.accept(file.plain(), text));
                 length = scan.bytes();
             }
             // Marks vouch for the beginning of a file, so damage after the offset does no harm.
@@ -223,9 +247,11 @@ public final class Run {
 
     /** When the backup wrote the last closed file that ends at an offset or before it, or else its end. */
     Instant writtenAt(long offset) {
-        return offset >= end.offset()
-                ? writtenAt()
-                : lastClosed(mark -> mark.offset() <= offset).time();
+        if (offset >= end.offset()) {
+            return writtenAt();
+        }
+        return (intact != null && intact.offset() == offset ? intact : lastClosed(mark -> mark.offset() <= offset))
+                .time();
     }
 
     /** The last end of a closed file that meets a condition, or else that of the snapshot. */

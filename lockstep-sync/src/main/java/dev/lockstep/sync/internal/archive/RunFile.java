@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.archive;
 
 import dev.lockstep.sync.internal.file.DataFile;
+import dev.lockstep.sync.internal.file.ServerFiles;
 import java.io.IOException;
 import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
@@ -89,6 +90,18 @@ record RunFile(Path plain, int number, long start, @Nullable Mark end, String sh
             return fits ? null : packed + " does not unpack to " + size + " bytes";
         } catch (NoSuchFileException e) {
             return plain + " is missing";
+        }
+    }
+
+    /** Whether it fails its checksum. An increment of format 1 never does: only a load can find out where its damage begins. */
+    static boolean isSpoiled(ServerFiles.Part part) {
+        if (part.sha256() == null || part.path().getFileName().toString().matches("[^-]*\\.aof")) {
+            return false;
+        }
+        try (DataFile file = DataFile.open(DataFile.orPacked(part.path()))) {
+            return !file.sha256().equals(part.sha256());
+        } catch (IOException e) {
+            return true;
         }
     }
 

@@ -23,6 +23,7 @@ import java.time.Instant;
 import java.util.ArrayList;
 import java.util.HexFormat;
 import java.util.List;
+import java.util.Set;
 import java.util.function.IntFunction;
 import java.util.zip.CRC32C;
 import org.jspecify.annotations.Nullable;
@@ -152,7 +153,8 @@ public final class RunWriter implements AutoCloseable {
     /** Goes on where a run ends, in a new increment. */
     public static RunWriter resume(Path folder, Serial session) throws IOException {
         List<Path> indexes = RunIndex.of(folder);
-        return new RunWriter(new Run(0, session, RunIndex.read(indexes.get(indexes.size() - 1)), true), session);
+        return new RunWriter(
+                new Run(0, session, RunIndex.read(indexes.get(indexes.size() - 1)), true, Set.of()), session);
     }
 
     private RunFile last() {

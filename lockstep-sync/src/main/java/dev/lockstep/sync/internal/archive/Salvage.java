@@ -13,7 +13,7 @@ import java.util.TreeMap;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 
-/** The last resort where a backup has no moment: each shard by itself, as far as its newest run goes. */
+/** The last resort where a backup has no moment: each shard by itself, as far as its runs go. */
 final class Salvage {
 
     /**
@@ -30,14 +30,16 @@ final class Salvage {
      * @return null if no snapshot is that old
      */
     static @Nullable Cut of(BackupFolder backup, Instant until) throws IOException {
-        Map<Integer, Run> newest = new TreeMap<>();
-        backup.runs().stream()
-                .filter(run -> run.intactEnd() >= 0 && !run.index().begun().isAfter(until))
-                .forEach(run -> newest.put(run.shard(), run));
-        List<Piece> pieces = new ArrayList<>();
-        for (Run run : newest.values()) {
-            pieces.add(piece(run, backup.files().byClock, until));
+        Map<Integer, Piece> furthest = new TreeMap<>();
+        for (Run run : backup.runs()) {
+            if (run.hasSnapshotFile() && !run.index().begun().isAfter(until)) {
+                furthest.merge(
+                        run.shard(),
+                        piece(run, backup.files().byClock, until),
+                        (older, newer) -> isBetter(older, newer) ? older : newer);
+            }
         }
+        List<Piece> pieces = new ArrayList<>(furthest.values());
         pieces.sort(
                 Comparator.comparing(Piece::seenAt).thenComparing(Piece::time).reversed());
 
@@ -59,7 +61,7 @@ final class Salvage {
             others.andNot(owned);
             shards.add(Cut.Shard.of(
                     piece.run,
-                    piece.run.upTo(piece.offset, told::add),
+                    piece.run.upTo(piece.offset, (file, damage) -> told.add(damage)),
                     new ShardSlots(SlotRange.of(owned), SlotRange.of(others))));
             told.add("What was written to " + Run.SHARD + piece.run.shard() + " after " + piece.time);
             latest = piece.time.isAfter(latest) ? piece.time : latest;
@@ -71,9 +73,17 @@ final class Salvage {
         return shards.isEmpty() ? null : new Cut(latest, false, null, shards, List.of(), told);
     }
 
+    /** Runs overlap, so a damaged one may end before the one that it followed. */
+    private static boolean isBetter(Piece older, Piece newer) {
+        return older.run.intactEnd() >= 0
+                && (newer.run.intactEnd() < 0 || (newer.run.damage() != null && older.time.isAfter(newer.time)));
+    }
+
     private static Piece piece(Run run, List<MomentFile> files, Instant until) throws IOException {
         Mark closed = run.lastClosed(mark -> !mark.time().isAfter(until));
-        long offset = Math.min(run.intactEnd(), run.writtenAt().isAfter(until) ? closed.offset() : Long.MAX_VALUE);
+        long offset = Math.min(
+                Math.max(run.start(), run.intactEnd()),
+                run.writtenAt().isAfter(until) ? closed.offset() : Long.MAX_VALUE);
         for (int i = files.size() - 1; i >= 0; i--) {
             MomentFile file = files.get(i);
             List<String> histories = file.first().histories();

@@ -87,8 +87,8 @@ public final class Incidents {
         Moment before = last;
         boolean isNew = before != null && !moment.histories().containsAll(before.histories());
         if (full != null && 2 * keys < most && (most > Incident.FEW_KEYS || (isNew && keys == 0))) {
-            String what = (isNew ? "The source has come back with " : "The source has only ") + keys + " of " + most
-                    + " keys";
+            String what = (isNew ? "The source has come back with " : "The source has only ") + Incident.count(keys)
+                    + " of " + Incident.count(most) + " keys";
             losses.add(new Loss(full, new Incident(moment.time(), what, true)));
             most = 0;
         } else if (before != null && isNew) {
@@ -114,8 +114,8 @@ public final class Incidents {
                                         .equals(was.position().history())
                                 && 2 * is.keys() < was.keys()
                                 && (is.keys() == 0 || was.keys() > Incident.FEW_KEYS))
-                        .map(is -> "The shard with the slots " + is.slots() + " has come back with " + is.keys()
-                                + " of " + was.keys() + " keys"))
+                        .map(is -> "The shard with the slots " + is.slots() + " has come back with "
+                                + Incident.count(is.keys()) + " of " + Incident.count(was.keys()) + " keys"))
                 .findFirst();
     }
 
@@ -218,6 +218,7 @@ public final class Incidents {
             MomentLog.addNamed(folder, name, moment, incident);
         }
         warnings.accept(incident.what() + ", seen at " + incident.time() + ". The moment before that has "
-                + (moment.keys() < 0 ? "the keys" : moment.keys() + " keys") + ": restore it with --until " + name);
+                + (moment.keys() < 0 ? "the keys" : Incident.count(moment.keys()) + " keys")
+                + ": restore it with --until " + name);
     }
 }

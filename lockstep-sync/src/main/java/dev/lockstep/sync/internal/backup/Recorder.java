@@ -322,7 +322,7 @@ public final class Recorder {
                         new Position(before.history(), before.offset()),
                         command.words(),
                         unit.database(i),
-                        context.clock.instant()));
+                        Instant.ofEpochMilli(context.clock.millis())));
             }
         }
         return unit;

@@ -1,6 +1,5 @@
 package dev.lockstep.sync.internal.backup;
 
-import dev.lockstep.sync.internal.archive.Archive;
 import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.archive.ClosedFiles;
 import dev.lockstep.sync.internal.archive.MomentLog;
@@ -9,7 +8,6 @@ import dev.lockstep.sync.internal.archive.Serial;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Instant;
-import java.util.List;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -17,45 +15,79 @@ import org.jspecify.annotations.Nullable;
 public final class Tidying {
     private final Recorder.Context context;
     private final MomentLog log;
-    private final ClosedFiles closed;
     private final boolean deletes;
-    private @Nullable BackupFolder backup;
+    private volatile Set<Path> written = Set.of();
+    private volatile boolean mayDelete;
+    private @Nullable BackupFolder last;
 
-    public Tidying(Recorder.Context context, MomentLog log, ClosedFiles closed, boolean deletes) {
+    public Tidying(Recorder.Context context, MomentLog log, boolean deletes) {
         this.context = context;
         this.log = log;
-        this.closed = closed;
         this.deletes = deletes;
     }
 
     /**
-     * Hands files on before it deletes any. If that fails, it still deletes, or the disk would fill up.
+     * Any thread may call this.
      *
-     * @param written the runs that are being written
-     * @param mayDelete false while a loss of keys may still be unnoticed
+     * @param runs those that are being written
+     * @param all whether it spares all, because a loss of keys may still be unnoticed
      */
-    public void turn(Set<Path> written, boolean mayDelete) throws IOException, InterruptedException {
-        Archive archive = context.archive();
-        Instant horizon = deletes ? context.clock().instant().minus(archive.keep()) : Instant.EPOCH;
-        Serial open = log.open();
-        BackupFolder now = backup == null ? BackupFolder.open(archive.folder()) : backup.reopen();
-        backup = now;
-        try {
-            Retention.list(archive, now, horizon, open);
-            closed.turn(now, open);
-        } catch (IOException e) {
-            delete(now, horizon, written, mayDelete)
-                    .forEach(run -> context.warnings()
-                            .accept("No kept moment needs " + run
-                                    + ", so it was deleted, perhaps before all its files were handed on"));
-            throw e;
-        }
-        delete(now, horizon, written, mayDelete)
-                .forEach(run -> context.events().accept("No kept moment needs " + run + ", so it was deleted"));
+    public void spare(Set<Path> runs, boolean all) {
+        written = runs;
+        mayDelete = !all;
     }
 
-    private static List<Path> delete(BackupFolder backup, Instant horizon, Set<Path> written, boolean may)
-            throws IOException {
-        return may ? Retention.apply(backup, horizon, written) : List.of();
+    /** Hands files on before it deletes any. If that fails, it still deletes, or the disk would fill up. */
+    public void turn(ClosedFiles closed) throws IOException, InterruptedException {
+        Look look = new Look();
+        try {
+            look.list();
+            closed.turn(look.backup, look.open);
+        } catch (IOException e) {
+            look.delete(false);
+            throw e;
+        }
+        look.delete(true);
+    }
+
+    /** As {@link ClosedFiles.Delay}. A program that hangs must not fill the disk either. */
+    public void delayed(String warning) throws IOException {
+        context.warnings().accept(warning);
+        Look look = new Look();
+        look.list();
+        look.delete(false);
+    }
+
+    /** The folder at one time, with what was known before it was read. */
+    private final class Look {
+        private final Instant horizon =
+                deletes ? context.clock().instant().minus(context.archive().keep()) : Instant.EPOCH;
+        private final Serial open = log.open();
+        private final Set<Path> spared = written;
+        private final boolean may = mayDelete;
+        private final BackupFolder backup =
+                last == null ? BackupFolder.open(context.archive().folder()) : last.reopen();
+
+        Look() {
+            last = backup;
+        }
+
+        void list() throws IOException {
+            Retention.list(context.archive(), backup, horizon, open);
+        }
+
+        void delete(boolean isHandedOn) throws IOException {
+            if (!may || last != backup) { // a later look has decided
+                return;
+            }
+            for (Path run : Retention.apply(backup, horizon, spared)) {
+                String text = "No kept moment needs " + run + ", so it was deleted";
+                if (isHandedOn) {
+                    context.events().accept(text);
+                } else {
+                    context.warnings().accept(text + ", perhaps before all its files were handed on");
+                }
+            }
+        }
     }
 }

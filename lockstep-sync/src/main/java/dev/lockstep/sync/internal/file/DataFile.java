@@ -124,7 +124,7 @@ public final class DataFile implements SnapshotBytes, StreamBytes, AutoCloseable
     }
 
     /** The hash of its unpacked bytes, as {@code sha256sum} prints it. */
-    String sha256() throws IOException {
+    public String sha256() throws IOException {
         MessageDigest hash = newSha256();
         ByteBuffer chunk = ByteBuffer.allocate(CHUNK);
         for (long at = 0; read(at, chunk.clear()) >= 0; at += chunk.limit()) {

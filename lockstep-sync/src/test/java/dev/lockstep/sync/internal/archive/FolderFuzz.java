@@ -111,7 +111,7 @@ final class FolderFuzz {
     private static void use(Path folder) throws IOException {
         BackupFolder backup = BackupFolder.open(folder);
         backup.gaps();
-        backup.examine(damage -> assertThat(damage).contains(folder.toString()), warning -> {});
+        backup.examine((file, damage) -> assertThat(damage).contains(folder.toString()), warning -> {});
         assertThat(backup.damage()).allMatch(damage -> damage.contains(folder.toString()));
         MomentChoice choice = new MomentChoice(backup, true);
         choice.latest();

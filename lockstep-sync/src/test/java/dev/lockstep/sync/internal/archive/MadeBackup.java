@@ -1,6 +1,5 @@
 package dev.lockstep.sync.internal.archive;
 
-
 import dev.lockstep.sync.internal.command.CommandStream;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Unit;

@@ -3,10 +3,13 @@ package dev.lockstep.sync.internal.archive;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
+import dev.lockstep.sync.BackupState;
 import dev.lockstep.sync.FileCheck;
 import dev.lockstep.sync.FolderCheck;
 import dev.lockstep.sync.LoadListener;
+import dev.lockstep.sync.Restore;
 import dev.lockstep.sync.internal.spool.Spool;
+import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
@@ -30,7 +33,7 @@ class MomentChoiceTest {
     }
 
     private static Cut salvaged(Path folder) {
-        return new MomentChoice(BackupFolder.open(folder), true).latest();
+        return new MomentChoice(BackupFolder.open(folder), true).make(MomentChoice::latest);
     }
 
     @Test
@@ -40,7 +43,7 @@ class MomentChoiceTest {
         Spool.remove(BackupFolder.open(folder()).latestRuns().get(0));
 
         assertThatThrownBy(MadeBackup.choice(folder())::latest)
-                .hasMessageContainingAll("is missing", "before it is " + monday, "--salvage");
+                .hasMessageContainingAll("is missing", "can restore is " + monday, "--salvage");
         assertThat(FolderCheck.of(folder(), LoadListener.NONE).restores()).isEmpty();
         assertThat(MadeBackup.data(MadeBackup.choice(folder()).at(monday, 0))).isEqualTo("0-16383:monday;");
         assertThat(salvaged(folder()).salvaged()).anyMatch(text -> text.contains("written to shard-0 after " + START));
@@ -57,6 +60,41 @@ class MomentChoiceTest {
                 .asString()
                 .contains("base.rdb is missing");
         assertThat(FolderCheck.of(folder(), LoadListener.NONE).restores()).contains(tuesday);
+    }
+
+    @Test
+    void aChangedSnapshotShortensWhatVerifyNamesAndASalvageTakesTheRunBefore() throws Exception {
+        Instant monday = MadeBackup.night(folder(), START, null, "monday");
+        Instant tuesday = MadeBackup.night(folder(), START.plus(Duration.ofDays(1)), null, "tuesday");
+        Path snapshot = MadeBackup.files(folder(), ".*rdb").get(1);
+        Files.writeString(
+                snapshot,
+                Files.readString(snapshot, StandardCharsets.ISO_8859_1).replace("tues", "thur"),
+                StandardCharsets.ISO_8859_1);
+
+        assertThat(FileCheck.of(folder(), LoadListener.NONE).backup().flatMap(BackupState::latest))
+                .contains(monday);
+        assertThatThrownBy(() -> Restore.at(folder(), tuesday).into(temp.resolve("into"), LoadListener.NONE))
+                .hasMessageContaining("does without them is " + monday);
+        assertThat(MadeBackup.data(salvaged(folder()))).endsWith("monday;");
+    }
+
+    @Test
+    void anIncrementThatIsCutShortCountsUpToItsLastMark() throws Exception {
+        Instant before;
+        try (MadeBackup made = new MadeBackup(folder(), START)) {
+            made.shard(0).snapshot("a").write("SET", "key", "1");
+            before = made.moment().time();
+            made.shard(0).write("SET", "key", "2");
+            made.moment();
+            made.stop();
+        }
+        Path increment = MadeBackup.files(folder(), ".*incr.aof").get(0);
+        Files.write(increment, Arrays.copyOf(Files.readAllBytes(increment), (int) Files.size(increment) - 10));
+
+        assertThatThrownBy(MadeBackup.choice(folder())::latest).hasMessageContaining("can restore is " + before);
+        assertThat(MadeBackup.data(MadeBackup.choice(folder()).at(before, 0))).endsWith("a 1;");
+        assertThat(MadeBackup.data(salvaged(folder()))).endsWith("a 1;");
     }
 
     @Test

@@ -90,7 +90,7 @@ class RetentionTest {
         assertThat(MadeBackup.choice(folder).latest().warnings())
                 .singleElement()
                 .asString()
-                .contains("large has 5000");
+                .contains("large has 5,000");
 
         assertThatThrownBy(() -> Backup.release(folder, "small")).hasMessageContaining("The pinned one is large");
         Backup.release(folder, "large");

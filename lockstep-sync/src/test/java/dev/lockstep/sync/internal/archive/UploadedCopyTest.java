@@ -1,18 +1,15 @@
 package dev.lockstep.sync.internal.archive;
 
-import java.time.Clock;
-import java.util.function.Consumer;
-import java.time.Duration;
-import java.nio.file.Files;
-import java.nio.file.StandardOpenOption;
-
-import org.junit.jupiter.api.Assertions;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.lockstep.sync.FileCheck;
 import dev.lockstep.sync.LoadListener;
+import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Clock;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
 import org.junit.jupiter.api.Test;
@@ -52,9 +49,9 @@ class UploadedCopyTest {
         assertThat(MadeBackup.choice(copy()).latest().warnings())
                 .singleElement()
                 .asString()
-                .contains("only 0 keys", "has 5000");
+                .contains("only 0 keys", "has 5,000");
         assertThatThrownBy(() -> MadeBackup.choice(copy()).named("deploy", 0))
-                .hasMessageContaining("'deploy#1' with 5000 keys");
+                .hasMessageContaining("'deploy#1' with 5,000 keys");
     }
 
     @Test
@@ -103,10 +100,13 @@ class UploadedCopyTest {
         Path folder = temp.resolve("backup");
         Path warned = temp.resolve("warned");
         MadeBackup.night(folder, START, null, "a");
-        List<String> waitsForTheWarning = List.of("timeout", "60", "sh", "-c", "until [ -e \"$0\" ]; do sleep 0.01; done", warned.toString());
-        Consumer<String> warnings = text -> Assertions.assertDoesNotThrow(() -> Files.writeString(warned, text, StandardOpenOption.CREATE, StandardOpenOption.APPEND));
+        List<String> waitsForTheWarning =
+                List.of("timeout", "60", "sh", "-c", "until [ -e \"$0\" ]; do sleep 0.01; done", warned.toString());
+        ClosedFiles.Delay warnings =
+                text -> Files.writeString(warned, text, StandardOpenOption.CREATE, StandardOpenOption.APPEND);
 
-        new ClosedFiles(folder, false, waitsForTheWarning, Duration.ofMillis(50), Clock.systemUTC(), warnings).turn(BackupFolder.open(folder), new Serial(0, ""));
+        new ClosedFiles(folder, false, waitsForTheWarning, Duration.ofMillis(50), Clock.systemUTC(), warnings)
+                .turn(BackupFolder.open(folder), new Serial(0, ""));
 
         assertThat(warned).content().contains("base.rdb has run for");
     }

@@ -49,7 +49,7 @@ class IncidentsTest {
             assertThat(warnings)
                     .singleElement()
                     .asString()
-                    .contains("FLUSHALL", "1000 keys", "--until before-flushall-20260105T100001Z");
+                    .contains("FLUSHALL", "1,000 keys", "--until before-flushall-20260105T100001Z");
             assertThat(MadeBackup.data(MadeBackup.choice(folder).named("before-flushall-20260105T100001Z", 0)))
                     .endsWith("a last;");
         }
