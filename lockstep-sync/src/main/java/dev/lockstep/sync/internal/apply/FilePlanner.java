@@ -15,6 +15,7 @@ import dev.lockstep.sync.internal.rdb.FieldGrace;
 import dev.lockstep.sync.internal.rdb.ProvisionalTimes;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.spool.ArrivalTimes;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.Arrays;
 import java.util.EnumMap;

@@ -1,5 +1,6 @@
 package dev.lockstep.sync.internal.rdb;
 
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import io.netty.buffer.ByteBuf;
 import io.netty.buffer.Unpooled;
 import java.io.IOException;
