@@ -74,6 +74,29 @@ class BackupNightIT {
     }
 
     @Test
+    void aRenamedWriteComesBackIntoAPlainServerAndIntoItsSource() throws Exception {
+        try (LocalDeployment source = LocalRedis.standalone()
+                        .config("repl-diskless-sync-delay", "0")
+                        .config("rename-command", "SREM srem-7f3a")
+                        .start();
+                LocalDeployment plain = LocalRedis.standalone().start()) {
+            Backup backup = RunningBackup.of(source, folder);
+            source.primary().command("SADD", "set", "stays", "goes");
+            backup.once();
+            source.primary().command("srem-7f3a", "set", "goes");
+            backup.once();
+
+            for (LocalDeployment target : List.of(plain, source)) {
+                Restore.latest(folder)
+                        .to(uri(target))
+                        .with(settings -> settings.existing(Existing.WIPE))
+                        .run();
+                assertThat(target.primary().command("SMEMBERS", "set")).isEqualTo(List.of("stays"));
+            }
+        }
+    }
+
+    @Test
     void aSlotThatIsHalfMovedStopsNoMoment() throws Exception {
         try (LocalDeployment source = LocalRedis.cluster()
                         .replicas(0)

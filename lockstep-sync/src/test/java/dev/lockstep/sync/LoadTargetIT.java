@@ -27,6 +27,7 @@ import java.util.BitSet;
 import java.util.List;
 import java.util.OptionalLong;
 import java.util.Random;
+import java.util.Set;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
 import org.junit.jupiter.api.AfterEach;
@@ -142,7 +143,7 @@ class LoadTargetIT {
 
     private static ServerFiles files(Path file, @Nullable BitSet slots, BitSet importing) {
         return new ServerFiles(
-                file, List.of(new ServerFiles.Part(file, ServerFiles.Part.WHOLE, null)), slots, importing);
+                file, List.of(new ServerFiles.Part(file, ServerFiles.Part.WHOLE, null)), slots, importing, Set.of());
     }
 
     @Test

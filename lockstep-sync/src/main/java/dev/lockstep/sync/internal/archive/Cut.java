@@ -38,7 +38,12 @@ public record Cut(
         static Shard of(Run run, List<ServerFiles.Part> parts, ShardSlots slots) {
             return new Shard(
                     Run.SHARD + run.shard(),
-                    new ServerFiles(run.folder(), parts, slots.all(), SlotRange.toSet(slots.importing())),
+                    new ServerFiles(
+                            run.folder(),
+                            parts,
+                            slots.all(),
+                            SlotRange.toSet(slots.importing()),
+                            run.index().secretNames()),
                     slots.owned());
         }
     }

@@ -9,9 +9,11 @@ import java.nio.file.Path;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -20,6 +22,7 @@ import org.jspecify.annotations.Nullable;
  * @param begun when its snapshot began to arrive
  * @param lineage its histories, each with the offset from which the run follows it
  * @param files the snapshot, and the increments without a gap. Only the last may be open
+ * @param secretNames under which its source has run renamed commands
  * @param told how far the open increment is on the disk, in format 1; null if only the increment can tell
  */
 record RunIndex(
@@ -27,6 +30,7 @@ record RunIndex(
         Instant begun,
         List<Position> lineage,
         List<RunFile> files,
+        Set<String> secretNames,
         @Nullable Mark told) {
     static final String PREFIX = "index-";
 
@@ -36,6 +40,7 @@ record RunIndex(
     RunIndex {
         lineage = List.copyOf(lineage);
         files = List.copyOf(files);
+        secretNames = Set.copyOf(secretNames);
         if (lineage.isEmpty() || files.isEmpty() || !files.get(0).isClosed()) {
             throw new IllegalArgumentException("it lacks a history or the snapshot");
         }
@@ -64,6 +69,7 @@ record RunIndex(
         Instant begun = null;
         List<Position> lineage = new ArrayList<>();
         List<RunFile> files = new ArrayList<>();
+        Set<String> secretNames = new HashSet<>();
         String[] end = null;
         for (String line : isOld ? lines : CheckedText.checked(lines)) {
             switch (line.split(" ", 2)[0]) {
@@ -78,6 +84,7 @@ record RunIndex(
                     files.add(file(run, words, files.size())
                             .closed(mark(words[3], words[4], CheckedText.time(words[5]), words[6]), words[7]));
                 }
+                case "renamed" -> secretNames.add(CheckedText.words(line, 2)[1]);
                 case "end" -> end = CheckedText.words(line, 5);
                 default -> {} // a later release may add lines that a reader can do without
             }
@@ -87,7 +94,7 @@ record RunIndex(
         }
         return isOld && end != null
                 ? withManifest(path, begun, lineage, end)
-                : new RunIndex(path, begun, lineage, files, null);
+                : new RunIndex(path, begun, lineage, files, secretNames, null);
     }
 
     private static RunFile file(Path run, String[] words, int number) {
@@ -134,6 +141,7 @@ record RunIndex(
                     begun,
                     lineage,
                     files,
+                    Set.of(),
                     namesLast && !last.isClosed()
                             ? told
                             : agrees ? new Mark(told.offset(), told.database(), told.time(), 0) : null);
@@ -214,6 +222,7 @@ record RunIndex(
     List<String> lines() {
         List<String> lines = new ArrayList<>(List.of("begun " + begun.toEpochMilli()));
         lineage.forEach(from -> lines.add("history " + from.history() + " " + from.offset()));
+        secretNames.stream().sorted().forEach(name -> lines.add("renamed " + name));
         for (RunFile file : files) {
             Mark end = file.end();
             String start = file.name() + " " + file.start();

@@ -21,6 +21,7 @@ import java.security.MessageDigest;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
+import java.util.HashSet;
 import java.util.HexFormat;
 import java.util.List;
 import java.util.Set;
@@ -46,7 +47,8 @@ public final class RunWriter implements AutoCloseable {
     private final ByteBuf unit = Unpooled.buffer();
     private final MessageDigest sum = DataFile.newSha256();
     private final CRC32C crc = new CRC32C();
-    private int savedHistories;
+    private final Set<String> secretNames;
+    private boolean isIndexOld;
     private Mark saved;
     private FileChannel out;
     private long bytes;
@@ -63,6 +65,7 @@ public final class RunWriter implements AutoCloseable {
         this.folder = run.folder();
         this.session = session;
         this.begun = index.begun();
+        this.secretNames = new HashSet<>(index.secretNames());
         this.files = new ArrayList<>(index.files());
         RunFile former = last();
         if (!former.isClosed()) {
@@ -141,6 +144,7 @@ public final class RunWriter implements AutoCloseable {
                             now,
                             List.of(new Position(start.history(), start.offset())),
                             List.of(base.closed(end, HexFormat.of().formatHex(hash.digest()))),
+                            Set.of(),
                             null)
                     .write();
             PrivateFiles.rename(draft, folder);
@@ -166,8 +170,8 @@ public final class RunWriter implements AutoCloseable {
     }
 
     private void writeIndex() throws IOException {
-        new RunIndex(indexPath(), begun, lineage, files, null).write();
-        savedHistories = lineage.size();
+        new RunIndex(indexPath(), begun, lineage, files, secretNames, null).write();
+        isIndexOld = false;
     }
 
     private FileChannel nextIncrement() throws IOException {
@@ -190,7 +194,13 @@ public final class RunWriter implements AutoCloseable {
     public void follow(String history) {
         if (!history.equals(lineage.get(lineage.size() - 1).history())) {
             lineage.add(new Position(history, offset));
+            isIndexOld = true;
         }
+    }
+
+    /** The source has run a command under this name. A target with the same settings knows it only by that. */
+    public void renamed(String secretName) {
+        isIndexOld |= secretNames.add(CheckedText.oneLine(secretName));
     }
 
     /** @param kept gives each command as it is written, or null to leave it out */
@@ -261,7 +271,7 @@ public final class RunWriter implements AutoCloseable {
 
     private void save(Instant now) throws IOException {
         write();
-        if (lineage.size() != savedHistories) {
+        if (isIndexOld) {
             writeIndex();
         }
         if (offset != saved.offset()) {

@@ -311,8 +311,13 @@ public final class Recorder {
         for (int i = 0; i < unit.count(); i++) {
             ReplicatedCommand command = ReplicatedCommand.of(unit.command(i));
             if (command == null) {
-                unit = unit.with(i, context.names.of(unit.command(i), this::unknownCommand));
-                command = ReplicatedCommand.of(unit.command(i));
+                CommandWords seen = unit.command(i);
+                CommandWords named = context.names.of(seen, this::unknownCommand);
+                if (!named.name().equals(seen.name())) {
+                    writer.renamed(seen.text(0));
+                    unit = unit.with(i, named);
+                    command = ReplicatedCommand.of(named);
+                }
             }
             if (command == ReplicatedCommand.FLUSHALL || command == ReplicatedCommand.FLUSHDB) {
                 StreamStart before = writer.end();

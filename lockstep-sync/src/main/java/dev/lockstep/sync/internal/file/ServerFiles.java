@@ -4,6 +4,7 @@ import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.nio.file.Path;
 import java.util.BitSet;
 import java.util.List;
+import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -13,12 +14,13 @@ import org.jspecify.annotations.Nullable;
  * @param parts in the order in which a server loads them
  * @param slots of the keys that count; null if all do. Shards of a backup share the slots that were moving
  * @param importing those of its slots that it did not own yet. A key that their owner has too is taken from the owner
+ * @param secretNames that its server had for commands, which the files have under their true names
  */
 public record ServerFiles(
-        Path name, List<Part> parts, @Nullable BitSet slots, BitSet importing) {
+        Path name, List<Part> parts, @Nullable BitSet slots, BitSet importing, Set<String> secretNames) {
 
     public ServerFiles(Path name, List<Part> parts, @Nullable BitSet slots) {
-        this(name, parts, slots, new BitSet());
+        this(name, parts, slots, new BitSet(), Set.of());
     }
 
     /**

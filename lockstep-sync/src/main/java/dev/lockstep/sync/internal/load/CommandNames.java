@@ -9,6 +9,7 @@ import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.HashMap;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 
@@ -31,6 +32,29 @@ final class CommandNames {
         if (ReplicatedCommand.of(words) != null) {
             return words;
         }
+        String called = trueName(words);
+        if (called.equalsIgnoreCase(words.name())) {
+            return words;
+        }
+        CommandWords named = words.with(0, ascii(called));
+        ReplicatedCommand command = ReplicatedCommand.of(named);
+        return command == null || FRAME.contains(command) ? words : named;
+    }
+
+    /** Those of a source's secret names that the target has too, by the true names of their commands. */
+    Map<String, byte[]> shared(Set<String> secretNames) throws RetryLaterException, InterruptedException {
+        Map<String, byte[]> shared = new HashMap<>();
+        for (String secret : secretNames) {
+            CommandWords words = CommandWords.of(secret);
+            String called = trueName(words);
+            if (!called.equalsIgnoreCase(secret)) {
+                shared.put(called.toUpperCase(Locale.ROOT), words.bytes(0));
+            }
+        }
+        return shared;
+    }
+
+    private String trueName(CommandWords words) throws RetryLaterException, InterruptedException {
         String called = trueNames.get(words.name());
         if (called == null) {
             List<Reply> told = Replies.elements(
@@ -39,11 +63,6 @@ final class CommandNames {
             called = facts.isEmpty() ? words.name() : String.valueOf(Replies.text(facts.get(0)));
             trueNames.put(words.name(), called);
         }
-        if (called.equalsIgnoreCase(words.name())) {
-            return words;
-        }
-        CommandWords named = words.with(0, ascii(called));
-        ReplicatedCommand command = ReplicatedCommand.of(named);
-        return command == null || FRAME.contains(command) ? words : named;
+        return called;
     }
 }

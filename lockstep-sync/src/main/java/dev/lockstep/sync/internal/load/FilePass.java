@@ -47,6 +47,7 @@ final class FilePass {
     private final Pulse pulse;
     private final CommandNames names;
     private final FileLibraries libraries = new FileLibraries();
+    private final Map<String, byte[]> renamed = new HashMap<>();
     private final Map<String, byte[]> scripts = new HashMap<>();
 
     FilePass(Target target, Expiries expiries, Pulse pulse) {
@@ -62,6 +63,7 @@ final class FilePass {
      * @throws OperatorNeededException names the file and the place
      */
     Map<String, byte[]> run(SoundData server) throws RetryLaterException, InterruptedException {
+        renamed.putAll(names.shared(server.server().secretNames()));
         for (SoundFile file : server.files()) {
             if (file.hasSnapshot()) {
                 try {
@@ -118,7 +120,7 @@ final class FilePass {
             throw new PartsNeeded();
         }
         if (!libraries.take(words) && !swapsStaged(words, commands) && !foreign.take(named, index)) {
-            commands.apply(named, index, words == written ? null : written.bytes(0));
+            commands.apply(named, index, words == written ? renamed.get(words.name()) : written.bytes(0));
         }
     }
 
