@@ -78,7 +78,7 @@ class ArchitectureTest {
                     + " `spool`, `server`, `command`, `rdb`, `key`, `trouble`.";
     private static final String SYNC_API = "Sync SyncSettings SyncListener SyncProgress SyncException SyncMeters"
             + " Preflight Proof CutOver Existing Verify VerifyListener VerifyProgress VerifyResult Difference Part"
-            + " Load LoadListener LoadResult Backup BackupListener BackupState Restore FileCheck";
+            + " Load LoadListener LoadResult Backup BackupListener BackupListing BackupState Restore FileCheck FolderCheck";
 
     private static final Map<String, Runnable> RULES = rules();
 

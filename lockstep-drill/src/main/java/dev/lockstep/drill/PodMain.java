@@ -48,12 +48,11 @@ final class PodMain<P extends PodMain.Program<?>> {
     public static void main(String... arguments) throws IOException, ReflectiveOperationException {
         ObjectOutputStream output = new ObjectOutputStream(new BufferedOutputStream(System.out));
         System.setOut(System.err); // logs must not get between the replies
-        new PodMain<>(
-                        (Program<?>) Class.forName(arguments[0])
-                                .getDeclaredConstructor()
-                                .newInstance(),
-                        output)
-                .obey();
+        Program<?> program = Class.forName(arguments[0])
+                .asSubclass(Program.class)
+                .getDeclaredConstructor()
+                .newInstance();
+        new PodMain<>(program, output).obey();
     }
 
     @SuppressWarnings("unchecked")

@@ -26,7 +26,7 @@ public record BackupListing(
         Optional<Upload> upload) {
 
     /**
-     * Moments without a gap that need the same snapshots. Numbers of keys are -1 in moments of format 1.
+     * Moments without a gap, until each shard has a new snapshot. Numbers of keys are -1 in moments of format 1.
      *
      * @param bytes that a restore of the last one reads, unpacked
      */

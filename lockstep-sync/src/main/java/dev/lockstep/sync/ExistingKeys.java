@@ -4,6 +4,7 @@ import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.key.SlotSets;
+import dev.lockstep.sync.internal.key.Staging;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.KeyWalk;
 import dev.lockstep.sync.internal.outlet.ReplicaWait;
@@ -63,6 +64,11 @@ final class ExistingKeys {
      */
     void requireNone(String who, String more) throws RetryLaterException, InterruptedException {
         Counted counted = count(Integer.MAX_VALUE);
+        if (counted.hasLeftovers) {
+            context.leftOut()
+                    .accept(
+                            "An unfinished load has left keys that begin with lockstep:load: in the target. Run it again, which removes them");
+        }
         if (counted.example != null) {
             throw new SyncException("The target has " + (counted.keys < MOST_COUNTED ? "" : "at least ")
                     + String.format(Locale.ROOT, "%,d", counted.keys)
@@ -79,9 +85,13 @@ final class ExistingKeys {
         private long keys;
         private @Nullable String example;
         private int database;
+        private boolean hasLeftovers;
 
         @Override
-        public void take(Replies node, TargetNode primary, int where, List<byte[]> page) {
+        public void take(Replies node, TargetNode primary, int where, List<byte[]> all) {
+            List<byte[]> page =
+                    all.stream().filter(key -> Staging.kind(key) == null).toList();
+            hasLeftovers |= page.size() < all.size();
             if (example == null && !page.isEmpty()) {
                 example = KeyText.brief(page.get(0), 0, page.get(0).length);
                 database = where;

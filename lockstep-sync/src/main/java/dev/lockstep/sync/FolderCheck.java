@@ -3,6 +3,7 @@ package dev.lockstep.sync;
 import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.archive.Cut;
 import dev.lockstep.sync.internal.file.Damage;
+import dev.lockstep.sync.internal.file.FileSearch;
 import dev.lockstep.sync.internal.file.ServerFiles;
 import dev.lockstep.sync.internal.file.SoundData;
 import dev.lockstep.sync.internal.load.Findings;
@@ -21,7 +22,7 @@ import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /**
- * A {@link FileCheck}, and the answer to the question of a monitor: what would a restore bring back now?
+ * A {@link FileCheck}, with what a restore would bring back now. That is the question of a monitor.
  *
  * @param restores the time of the latest moment, if a restore would take it and its files are whole; empty unless the path is a backup
  */
@@ -49,8 +50,9 @@ public record FolderCheck(FileCheck files, Optional<Instant> restores) {
             long keys = 0;
             long commands = 0;
             report.begin(LoadListener.Phase.READ, 0);
-            for (ServerFiles server :
-                    backup != null ? backup.examine(found, report::warn) : LoadFiles.at(List.of(path), report::warn)) {
+            for (ServerFiles server : backup != null
+                    ? backup.examine(found, report::warn)
+                    : new FileSearch(report::warn, damage::add).at(path)) {
                 try (SoundData data = new SoundData(server)) {
                     data.read(report::advance);
                     data.warnings().forEach(report::warn);

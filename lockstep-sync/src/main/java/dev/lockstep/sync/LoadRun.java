@@ -5,6 +5,7 @@ import dev.lockstep.sync.internal.load.LoadChoices;
 import dev.lockstep.sync.internal.load.Pulse;
 import dev.lockstep.sync.internal.load.TargetLoad;
 import dev.lockstep.sync.internal.outlet.CopyContext;
+import dev.lockstep.sync.internal.outlet.KeyWalk;
 import dev.lockstep.sync.internal.outlet.LeaseKeeper;
 import dev.lockstep.sync.internal.outlet.ReplicaWait;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
@@ -15,7 +16,10 @@ import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.TopologyWatcher;
 import io.netty.channel.EventLoopGroup;
+import java.lang.ref.Reference;
+import java.time.Duration;
 import java.util.concurrent.TimeUnit;
+import java.util.regex.Pattern;
 
 /** Takes a target, checks files against it, and loads them. Serves once. Confined to one thread. */
 final class LoadRun {
@@ -24,6 +28,13 @@ final class LoadRun {
 
     private static final int ATTEMPTS = 3;
     private static final long LOOK_MILLIS = 200;
+    private static final int CALM_LOOKS = 10;
+    private static final Duration LONGEST_MOVE = Duration.ofMinutes(10);
+    private static final Pattern MOVING = Pattern.compile("are moving|\\b(MOVED|ASK|TRYAGAIN)\\b");
+
+    /** The check does without so much of the heap, so that what only just fits fails before the target changes. */
+    private static final int RESERVE_BYTES = 4 << 20;
+
     private static final String PARTIAL = "The target holds a part of the data, perhaps with expiry times that are too"
             + " late. Load it again with --existing replace";
     private static final String PARTLY_ADDED =
@@ -113,7 +124,12 @@ final class LoadRun {
                         .requireNone("the files have not", ". --existing keep adds only the keys that are missing");
             }
             report.begin(LoadListener.Phase.CHECK, files.bytes());
-            load.check(primaries, pulse(primaries, keeper));
+            byte[] reserve = new byte[RESERVE_BYTES];
+            try {
+                load.check(primaries, pulse(primaries, keeper));
+            } finally {
+                Reference.reachabilityFence(reserve);
+            }
             if (settings.existing() == Existing.WIPE) {
                 new ExistingKeys(primaries, context).warnOfWipe();
             }
@@ -124,7 +140,7 @@ final class LoadRun {
     private LoadResult load(TargetLoad load, CopyContext context, LeaseKeeper keeper)
             throws RetryLaterException, InterruptedException {
         for (int attempt = 1; ; attempt++) {
-            try (TargetNodes primaries = connect(context)) {
+            try (TargetNodes primaries = attempt == 1 ? connect(context) : connectAtRest(context)) {
                 report.begin(LoadListener.Phase.LOAD, files.bytes());
                 changed = true;
                 new TargetStore(primaries).forgetCopy(); // a stopped copy must not resume on other data
@@ -155,12 +171,7 @@ final class LoadRun {
         long since = context.now();
         while (true) {
             try {
-                TargetNodes primaries = context.connect();
-                if (takeWrites(primaries)) {
-                    return primaries;
-                }
-                primaries.close();
-                throw new RetryLaterException("a primary of the target takes no writes");
+                return writable(context, false);
             } catch (RetryLaterException e) {
                 if (context.now() - since > context.patience().toNanos()) {
                     throw e;
@@ -170,13 +181,41 @@ final class LoadRun {
         }
     }
 
+    /** Also waits for the end of a resharding, which is at rest for a moment after each slot. */
+    private TargetNodes connectAtRest(CopyContext context) throws RetryLaterException, InterruptedException {
+        long since = context.now();
+        for (int calm = 0; calm < CALM_LOOKS && context.shape().sharded(); Thread.sleep(LOOK_MILLIS)) {
+            try {
+                writable(context, true).close();
+                calm++;
+            } catch (RetryLaterException e) {
+                if (!MOVING.matcher(String.valueOf(e.getMessage())).find()) {
+                    break;
+                }
+                if (context.now() - since > LONGEST_MOVE.toNanos()) {
+                    throw e;
+                }
+                calm = 0;
+                report.warn("Slots of the target are moving. The load waits up to " + LONGEST_MOVE.toMinutes()
+                        + " minutes for that to end");
+            }
+        }
+        return connect(context);
+    }
+
     /** Tries a write that changes nothing. */
-    private static boolean takeWrites(TargetNodes primaries) throws InterruptedException {
+    private static TargetNodes writable(CopyContext context, boolean atRest)
+            throws RetryLaterException, InterruptedException {
+        TargetNodes primaries = context.connect();
         try {
+            if (atRest) {
+                KeyWalk.requireRest(primaries);
+            }
             ReplicaWait.removeMarkers(primaries);
-            return true;
-        } catch (RetryLaterException e) {
-            return false;
+            return primaries;
+        } catch (RetryLaterException | RuntimeException | InterruptedException e) {
+            primaries.close();
+            throw e;
         }
     }
 

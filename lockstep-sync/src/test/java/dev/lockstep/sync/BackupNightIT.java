@@ -1,6 +1,7 @@
 package dev.lockstep.sync;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -16,6 +17,7 @@ import java.time.Instant;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Optional;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.awaitility.Awaitility;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
@@ -124,6 +126,10 @@ class BackupNightIT {
                 backup.moment("open");
             }
 
+            assertThatThrownBy(
+                            Restore.latest(folder).to(uri(source)).with(settings -> settings.existing(Existing.KEEP))
+                                    ::run)
+                    .hasMessageContainingAll("open slots " + slot, "--cluster fix", "unchanged");
             for (Restore moment : List.of(Restore.latest(folder), Restore.named(folder, "open"))) {
                 moment.to(uri(target))
                         .with(settings -> settings.existing(Existing.WIPE))
@@ -131,6 +137,55 @@ class BackupNightIT {
                 assertThat(target.primary().command("MGET", "{b}moved", "{b}stays"))
                         .isEqualTo(List.of("1", "3"));
             }
+        }
+    }
+
+    @Test
+    void aRestoreOutlastsAReshardingOfItsTargetAndSaysIfItSelectsNothing() throws Exception {
+        try (LocalDeployment source = LocalRedis.standalone()
+                        .config("repl-diskless-sync-delay", "0")
+                        .start();
+                LocalDeployment target = LocalRedis.cluster().replicas(0).start()) {
+            source.primary().command("EVAL", "for i = 1, 500 do redis.call('SET', 'key:' .. i, i) end", "0");
+            RunningBackup.of(source, folder).once();
+            LocalServer giver = target.primary(0);
+            LocalServer receiver = target.primary(KeySlot.COUNT - 1);
+            String slot = Integer.toString(KeySlot.of("key:4".getBytes(StandardCharsets.UTF_8)));
+            AtomicBoolean hasMoved = new AtomicBoolean();
+            LoadListener resharding = new LoadListener() {
+                @Override
+                public void progress(Phase phase, long bytes, long of) {
+                    if (phase == Phase.LOAD && hasMoved.compareAndSet(false, true)) {
+                        giver.command(
+                                "CLUSTER",
+                                "SETSLOT",
+                                slot,
+                                "MIGRATING",
+                                String.valueOf(receiver.command("CLUSTER", "MYID")));
+                    }
+                }
+
+                @Override
+                public void warning(String text) {
+                    if (text.contains("waits up to")) {
+                        giver.command("CLUSTER", "SETSLOT", slot, "STABLE");
+                    }
+                }
+            };
+            Load load = Restore.latest(folder).to(uri(target));
+
+            LoadResult result = load.with(settings -> settings.existing(Existing.KEEP))
+                    .listener(resharding)
+                    .run();
+            assertThat(result.targetKeys()).isEqualTo(500);
+            assertThat(result.warnings()).anyMatch(text -> text.contains("waits up to"));
+
+            giver.command("SET", "lockstep:load:{b}:nosuch:1", "left over");
+            assertThat(load.with(settings -> settings.include("nosuch:*"))
+                            .check()
+                            .warnings())
+                    .anyMatch(text -> text.contains("takes no key"))
+                    .anyMatch(text -> text.contains("An unfinished load"));
         }
     }
 

@@ -14,6 +14,7 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.Collection;
+import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
@@ -41,7 +42,7 @@ public final class BackupFolder {
     public record Gap(Instant from, Instant to, String why) {}
 
     /**
-     * Sound moments by the clock without a gap, which need the same snapshots.
+     * Sound moments by the clock without a gap, until each shard has a new snapshot.
      *
      * @param bytes that a restore of the last one reads, unpacked
      */
@@ -197,10 +198,10 @@ public final class BackupFolder {
         List<Period> periods = new ArrayList<>();
         List<Run> before = List.of();
         for (Timeline.Stretch one : timeline.stretches()) {
-            boolean goesOn = one.gap() == null && one.runs().equals(before);
+            boolean goesOn = one.gap() == null && !Collections.disjoint(one.runs(), before);
             Moment first = goesOn ? periods.remove(periods.size() - 1).first : one.first();
             periods.add(new Period(first, one.last(), 0));
-            before = one.runs();
+            before = goesOn ? before : one.runs();
         }
         return periods.stream()
                 .map(period -> new Period(period.first, period.last, timeline.bytesOf(period.last)))

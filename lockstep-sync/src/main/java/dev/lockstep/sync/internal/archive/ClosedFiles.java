@@ -139,6 +139,11 @@ public final class ClosedFiles {
                 CheckedText.write(copy, index.lines());
             }
             hand(copy, version);
+        } catch (IOException e) {
+            if (needsCopy || Files.exists(copy)) {
+                throw e;
+            }
+            return; // this backup has just replaced the index of format 1
         } finally {
             if (needsCopy) {
                 Files.deleteIfExists(copy);

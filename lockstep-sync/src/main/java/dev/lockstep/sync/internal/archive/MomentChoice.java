@@ -129,9 +129,12 @@ public final class MomentChoice {
             String name = String.valueOf(place.getFileName());
             Serial shard = Serial.parse(first, Run.SHARD);
             Serial serial = Serial.parse(name, shard == null ? "" : Run.PREFIX);
-            boolean hides = shard != null && serial != null
-                    ? backup.lastAsked().isAfter(last.last().time()) && isLater((int) shard.number(), serial, last)
-                    : first.equals(MomentFile.CLOCK) && (serial == null || serial.compareTo(file.serial()) >= 0);
+            boolean hides;
+            if (shard != null && serial != null) {
+                hides = backup.lastAsked().isAfter(last.last().time()) && isLater((int) shard.number(), serial, last);
+            } else {
+                hides = first.equals(MomentFile.CLOCK) && (serial == null || serial.compareTo(file.serial()) >= 0);
+            }
             if (hides) {
                 return true;
             }

@@ -164,7 +164,8 @@ public final class Incidents {
                     backup.lastBefore((moment, runs) -> true).map(Moment::keys).orElse(-1L);
             Incident incident = new Incident(
                     flushed.get(0).time,
-                    flushed.stream().map(Flush::what).distinct().collect(Collectors.joining(". ")),
+                    flushed.stream().map(Flush::what).distinct().collect(Collectors.joining(". "))
+                            + where(flushed, beforeFlush),
                     lostMost || (left >= 0 && 2 * left < beforeFlush.keys()));
             add(backup, folder, flushed.get(0).command.toLowerCase(Locale.ROOT), beforeFlush, incident, warnings);
         } else if (!flushed.isEmpty()) {
@@ -185,6 +186,22 @@ public final class Incidents {
             flushes.subList(0, flushed.size()).clear();
             losses.subList(0, lost.size()).clear();
         }
+    }
+
+    /** Empty for a source of one shard. */
+    private static String where(List<Flush> flushed, Moment before) {
+        List<String> slots = before.shards().stream()
+                .filter(shard -> flushed.stream()
+                        .anyMatch(flush ->
+                                flush.before.history().equals(shard.position().history())))
+                .map(shard -> shard.slots().toString())
+                .toList();
+        if (before.shards().size() == 1 || slots.isEmpty()) {
+            return "";
+        }
+        return slots.size() == before.shards().size()
+                ? " on all shards"
+                : " on the shards of the slots " + String.join(", ", slots);
     }
 
     /** Null if the backup has no sound moment from before them. */
@@ -217,8 +234,16 @@ public final class Incidents {
         if (!backup.hasName(name)) {
             MomentLog.addNamed(folder, name, moment, incident);
         }
+        String unpinned = backup.named().stream()
+                .filter(other -> incident.lostMost()
+                        && other.isPinned()
+                        && other.moment().keys() > moment.keys())
+                .map(other -> ". It expires with --keep, because " + other.name()
+                        + " has more keys and is pinned. To pin this one instead, run backup --release " + other.name())
+                .findFirst()
+                .orElse("");
         warnings.accept(incident.what() + ", seen at " + incident.time() + ". The moment before that has "
                 + (moment.keys() < 0 ? "the keys" : Incident.count(moment.keys()) + " keys")
-                + ": restore it with --until " + name);
+                + ": restore it with --until " + name + unpinned);
     }
 }

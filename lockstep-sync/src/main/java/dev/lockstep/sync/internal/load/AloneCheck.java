@@ -57,6 +57,9 @@ final class AloneCheck {
                 });
             }
         } catch (OperatorNeededException | RetryLaterException e) {
+            if (e instanceof OperatorNeededException refusal && e.getCause() instanceof OutOfMemoryError) {
+                throw refusal; // the check could not be made
+            }
             damage.add(String.valueOf(e.getMessage()));
         }
         return new Findings(damage, List.copyOf(warnings));

@@ -37,6 +37,8 @@ final class CommandWalk {
             file.file().rest();
         } catch (IOException e) {
             throw DataFile.failure(file.file().path(), e);
+        } catch (OutOfMemoryError e) {
+            throw file.file().exceedsHeap(at, e);
         } catch (StreamStopsException e) {
             throw stop(file, at, e.reason());
         } catch (OperatorNeededException | KeyDiffersException e) {

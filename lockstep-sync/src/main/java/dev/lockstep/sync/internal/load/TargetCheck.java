@@ -38,6 +38,7 @@ final class TargetCheck implements Rehearsal {
 
     private boolean hasTimes;
     private boolean walks;
+    private boolean bringsKeys;
 
     TargetCheck(TargetNodes primaries, CopyContext context, LoadChoices choices)
             throws RetryLaterException, InterruptedException {
@@ -60,6 +61,7 @@ final class TargetCheck implements Rehearsal {
     @Override
     public void brings(int slot, int database, CommandWords words, long payload)
             throws RetryLaterException, InterruptedException {
+        bringsKeys = bringsKeys || !words.name().matches("FLUSH.*|SWAPDB");
         TargetNode primary = primaries.of(slot);
         if (database != 0) {
             rights.need(primary, CommandWords.select(database));
@@ -186,14 +188,12 @@ final class TargetCheck implements Rehearsal {
             onKeys("TYPE", "HSCAN 0", "HPEXPIRETIME FIELDS 1 f", "HPEXPIREAT 1 FIELDS 1 f");
         }
         rights.end();
-        if (walks) {
-            // It does not begin while slots of the target are moving.
-            new KeyWalk(
-                            primaries,
-                            new KeyWalk.Scope(SlotSets.all(), context.selection(), -1),
-                            KeyWalk.Wanted.ALL,
-                            (node, primary, database, keys) -> {})
-                    .page();
+        if (walks && primaries.isSharded()) {
+            KeyWalk.requireRest(primaries);
+        }
+        if (!bringsKeys && !context.selection().isAll()) {
+            context.leftOut()
+                    .accept("The selection takes no key of the files. Check --include, --exclude and --databases");
         }
         room.judge();
     }

@@ -7,6 +7,7 @@ import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.Keyspace;
 import java.nio.ByteBuffer;
 import java.util.ArrayDeque;
@@ -15,6 +16,7 @@ import java.util.BitSet;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -82,6 +84,13 @@ public final class KeyWalk {
         }
     }
 
+    /** @throws RetryLaterException if a walk could not begin, because a slot of this sharded target is open */
+    public static void requireRest(TargetNodes primaries) throws RetryLaterException, InterruptedException {
+        for (TargetNode primary : primaries.all()) {
+            slotsOf(primary);
+        }
+    }
+
     void run() throws RetryLaterException, InterruptedException {
         while (page()) {
             // each page is handled by the step
@@ -97,7 +106,7 @@ public final class KeyWalk {
         if (left.isEmpty()) {
             for (Map.Entry<TargetNode, BitSet> before : owned.entrySet()) {
                 if (!slotsOf(before.getKey()).equals(before.getValue())) {
-                    throw moving();
+                    throw moving("");
                 }
             }
         }
@@ -151,7 +160,7 @@ public final class KeyWalk {
         return found;
     }
 
-    private BitSet slotsOf(TargetNode primary) throws RetryLaterException, InterruptedException {
+    private static BitSet slotsOf(TargetNode primary) throws RetryLaterException, InterruptedException {
         Reply told = primary.replies().ask(CommandWords.of("CLUSTER", "NODES"));
         SlotView view;
         try {
@@ -163,13 +172,17 @@ public final class KeyWalk {
             throw new RetryLaterException(primary.node() + " is not a primary of the target any more");
         }
         if (!view.isAtRest()) {
-            throw moving();
+            BitSet open = new BitSet();
+            Stream.of(view.leaving(), view.arriving())
+                    .forEach(moves -> moves.keySet().forEach(open::set));
+            throw moving(". " + primary.node() + " has the open slots " + SlotRange.text(SlotRange.of(open))
+                    + ". If no resharding runs, close them with redis-cli --cluster fix " + primary.node());
         }
         return view.owned();
     }
 
-    private static RetryLaterException moving() {
+    private static RetryLaterException moving(String more) {
         return new RetryLaterException(
-                "slots of the target are moving, and all of its keys have to be looked at; waiting for that");
+                "slots of the target are moving, and all of its keys can be looked at only after that" + more);
     }
 }

@@ -71,6 +71,7 @@ class IncidentsTest {
             assertThat(name(incidents))
                     .singleElement()
                     .matches(one -> one.moment().equals(whole) && one.isPinned());
+            assertThat(warnings).singleElement().asString().contains("FLUSHALL on all shards");
         }
     }
 
@@ -87,6 +88,21 @@ class IncidentsTest {
             assertThat(name(incidents))
                     .singleElement()
                     .matches(one -> one.moment().keys() == 995);
+        }
+    }
+
+    @Test
+    void aSmallerLossSaysThatItIsNotPinned() throws Exception {
+        try (MadeBackup made = new MadeBackup(folder, MadeBackup.START)) {
+            Incidents incidents = new Incidents(BackupFolder.open(folder));
+            made.shard(0).snapshot("a");
+            for (int keys : List.of(9_000, 1_000, 0)) {
+                made.shard(0).keys = keys;
+                incidents.see(made.moment());
+                name(incidents);
+            }
+
+            assertThat(warnings).hasSize(2).last().asString().endsWith("--release before-loss-20260105T100002Z");
         }
     }
 

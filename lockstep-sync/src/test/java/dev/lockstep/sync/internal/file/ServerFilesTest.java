@@ -2,7 +2,8 @@ package dev.lockstep.sync.internal.file;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import java.io.IOException;
+import dev.lockstep.sync.FileCheck;
+import dev.lockstep.sync.LoadListener;
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -57,7 +58,7 @@ class ServerFilesTest {
     }
 
     @Test
-    void aShardThatIsListedButHasNoFileIsMissed() throws IOException {
+    void aShardThatIsListedButHasNoFileIsMissed() throws Exception {
         Files.writeString(
                 folder.resolve("nodes.json"),
                 "[\n"
@@ -70,7 +71,7 @@ class ServerFilesTest {
                                 NODE.formatted(id(4), 4, "null", "", 0))
                         + "\n]");
         for (int node = 0; node < 3; node++) {
-            Files.createFile(snapshot(node));
+            Files.writeString(snapshot(node), SNAPSHOT, StandardCharsets.ISO_8859_1);
         }
         assertThat(missing()).isEmpty();
 
@@ -88,6 +89,7 @@ class ServerFilesTest {
                 .as("a load goes on")
                 .hasSize(2);
         assertThat(warnings).isEqualTo(missing());
+        assertThat(FileCheck.of(folder, LoadListener.NONE).damage()).isEqualTo(missing());
     }
 
     private static String id(int node) {
