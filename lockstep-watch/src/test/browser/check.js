@@ -99,8 +99,9 @@ async function aBackupStops(source) {
     const folder = `${scratch}/${markup('folder')}`;
     const { page, stop } = await startWatch('backups', '--backup', `nightly=${folder}`, '--backup-age', '20s');
     await shows(page, '#backups [data-code=no-backup]');
-    const backup = lockstep('backup', '--from', source.uri, '--dir', folder);
+    const backup = lockstep('backup', '--from', source.uri, '--dir', folder, '--after', '/bin/true');
     await shows(page, 'h1[data-health=ok]');
+    await shows(page, '#backups .figures', /Uploaded up to\s*\d+ s ago/);
     await shows(page, '#backups .figures', /Last sound moment.* s ago/);
     await backup.stop();
     await shows(page, '#backups [data-code=backup-old]');

@@ -215,6 +215,7 @@ final class BackupRun {
 
     private void keepTidying() {
         try {
+            Thread.sleep(SECOND); // the recorders first give the runs that they continue new indexes
             while (true) {
                 long since = clock.millis();
                 rest(tryTo(() -> tidying.turn(closed)) ? 2 * SECOND : 15 * SECOND, since);

@@ -190,6 +190,29 @@ class BackupNightIT {
     }
 
     @Test
+    void aRestoreOutlastsTheTimeoutOfIdleClientsAndNamesAKeyThatItMayNotAccess() throws Exception {
+        try (LocalDeployment source = LocalRedis.standalone()
+                        .config("repl-diskless-sync-delay", "0")
+                        .start();
+                LocalDeployment target =
+                        LocalRedis.standalone().config("timeout", "4").start()) {
+            source.primary().command("EVAL", "for i = 1, 80 do redis.call('SET', 'key:' .. i, i) end", "0");
+            RunningBackup.of(source, folder).once();
+            target.primary().command("ACL", "SETUSER", "narrow", "on", ">secret", "~key:*", "+@all");
+            Deployment narrow = Deployment.parse(Copies.slow(target.uri().replace("://", "://narrow:secret@")));
+            assertThatThrownBy(Restore.latest(folder).to(narrow)::run).hasMessageContaining("~lockstep:*");
+
+            LoadResult result = Restore.latest(folder)
+                    .to(uri(target))
+                    .with(settings -> settings.keysPerSecond(10))
+                    .run();
+
+            assertThat(result.targetKeys()).isEqualTo(80);
+            assertThat(result.warnings()).isEmpty();
+        }
+    }
+
+    @Test
     void theUploadedCopyOfABusySourceHasAMomentSoonAfterItsSnapshot(@TempDir Path copy) throws Exception {
         try (LocalDeployment source = LocalRedis.standalone()
                         .config("repl-diskless-sync-delay", "0")

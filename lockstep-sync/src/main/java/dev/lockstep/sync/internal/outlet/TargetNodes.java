@@ -81,6 +81,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
             for (int i = 0; i < links.size(); i++) {
                 ServerLink link = opened(primaries.get(i).node(), links.get(i), context);
                 link.useExpiries(context.expiries());
+                link.keepAlive();
                 primaries.get(i).use(link);
             }
             made = true;

@@ -137,6 +137,9 @@ public final class Replies {
     }
 
     private static String advice(CommandWords command, Reply.Failure failure) {
+        if (failure.is("NOPERM") && failure.text().matches("(?s).*access.* keys?\\b.*")) {
+            return "; let its user access the keys of the data, and those of Lockstep with ~lockstep:*";
+        }
         return failure.is("NOPERM") ? "; grant its user the permission to call " + command.name() : "";
     }
 

@@ -15,7 +15,9 @@ import io.netty.handler.ssl.SslHandshakeCompletionEvent;
 import io.netty.util.ReferenceCountUtil;
 import java.util.ArrayDeque;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
+import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -63,6 +65,10 @@ public final class ServerLink {
     private @Nullable Runnable ready;
     private @Nullable Consumer<ByteBuf> raw;
     private @Nullable String trouble;
+    private boolean wasUsed;
+    private boolean endsWithinRequest;
+    private boolean isInTransaction;
+
     private volatile boolean lost;
     private final AtomicBoolean moved = new AtomicBoolean();
 
@@ -141,7 +147,29 @@ public final class ServerLink {
 
     /** As {@link #call}; after the loss the receiver is not called any more. */
     public void ask(CommandWords command, Consumer<Reply> receiver) {
-        send(encoded(command), 1, receiver);
+        if (command.is(0, "MULTI")) {
+            send(encoded(command), 1, reply -> {
+                isInTransaction = true;
+                receiver.accept(reply);
+            });
+        } else {
+            send(encoded(command), 1, receiver);
+        }
+    }
+
+    /** From now on it sends PING when it is idle, so that a server's {@code timeout} does not close it. */
+    public void keepAlive() {
+        run(() -> {
+            Future<?> looks = loop.scheduleWithFixedDelay(this::pingIfIdle, 1, 1, TimeUnit.SECONDS);
+            channel.closeFuture().addListener(closed -> looks.cancel(false));
+        });
+    }
+
+    private void pingIfIdle() {
+        if (!wasUsed && !isInTransaction && !endsWithinRequest && expected.isEmpty() && raw == null) {
+            ask(CommandWords.of("PING"), reply -> {});
+        }
+        wasUsed = false;
     }
 
     /**
@@ -204,6 +232,8 @@ public final class ServerLink {
             requests.release();
             return;
         }
+        wasUsed = true;
+        endsWithinRequest = replies == null;
         if (replies != null) {
             expected.add(replies);
         }
@@ -259,6 +289,7 @@ public final class ServerLink {
         if (--first.missing == 0) {
             expected.remove();
         }
+        isInTransaction = reply instanceof Reply.Status status && status.text().equals("QUEUED");
         first.receiver.accept(reply);
         return true;
     }
