@@ -184,6 +184,7 @@ final class BackupRun {
             while (true) {
                 try {
                     Moment moment = moments.nextByClock();
+                    tidying.clockIsAhead(moments.clockAhead(moment));
                     incidents.see(moment);
                     log.add(moment);
                     if (choices.momentEvery != null

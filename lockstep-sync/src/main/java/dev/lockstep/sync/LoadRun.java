@@ -11,6 +11,7 @@ import dev.lockstep.sync.internal.outlet.ReplicaWait;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetRefusedException;
 import dev.lockstep.sync.internal.outlet.TargetStore;
+import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.ServerLinkOpener;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
@@ -123,6 +124,23 @@ final class LoadRun {
                 new ExistingKeys(primaries, context)
                         .requireNone("the files have not", ". --existing keep adds only the keys that are missing");
             }
+            long unfinished = Replies.number(
+                                    primaries
+                                            .records()
+                                            .replies()
+                                            .askOrError(CommandWords.of(
+                                                    "PTTL", primaries.own().unfinishedLoad())),
+                                    -2)
+                            == -2
+                    ? 0
+                    : 1;
+            if (unfinished > 0 && settings.existing() == Existing.KEEP) {
+                throw new OperatorNeededException(
+                        "An earlier load into this target has not finished, and --existing keep would keep its keys:"
+                                + " they may have old values, and expiry times that are thousands of years too late. Use --existing replace."
+                                + " If you have removed those keys, run DEL '"
+                                + primaries.own().unfinishedLoad() + "'");
+            }
             report.begin(LoadListener.Phase.CHECK, files.bytes());
             byte[] reserve = new byte[RESERVE_BYTES];
             try {
@@ -133,7 +151,7 @@ final class LoadRun {
             if (settings.existing() == Existing.WIPE) {
                 new ExistingKeys(primaries, context).warnOfWipe();
             }
-            return TargetLoad.keys(primaries) - 2;
+            return TargetLoad.keys(primaries) - 2 - unfinished;
         }
     }
 
@@ -149,6 +167,12 @@ final class LoadRun {
                 } else if (settings.existing() == Existing.REPLACE
                         || (attempt > 1 && settings.existing() != Existing.KEEP)) {
                     new ExistingKeys(primaries, context).remove();
+                }
+                if (settings.existing() != Existing.KEEP) {
+                    primaries
+                            .records()
+                            .replies()
+                            .ask(CommandWords.of("SET", primaries.own().unfinishedLoad(), "1"));
                 }
                 long expired = load.load(primaries, pulse(primaries, keeper));
                 awaitReplicas(primaries, context);
@@ -248,7 +272,10 @@ final class LoadRun {
                 .records()
                 .replies()
                 .ask(CommandWords.of(
-                        "DEL", primaries.own().owner(), primaries.own().epoch()));
+                        "DEL",
+                        primaries.own().owner(),
+                        primaries.own().epoch(),
+                        primaries.own().unfinishedLoad()));
         return TargetLoad.keys(primaries);
     }
 }

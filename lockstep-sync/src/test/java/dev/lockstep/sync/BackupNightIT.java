@@ -7,6 +7,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.archive.MadeBackup;
+import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.internal.KeySlot;
 import java.nio.charset.StandardCharsets;
@@ -209,6 +210,33 @@ class BackupNightIT {
 
             assertThat(result.targetKeys()).isEqualTo(80);
             assertThat(result.warnings()).isEmpty();
+        }
+    }
+
+    @Test
+    void theKeysOfARestoreThatWasStoppedAreNotKept() throws Exception {
+        try (LocalDeployment source =
+                LocalRedis.standalone().config("repl-diskless-sync-delay", "0").start()) {
+            source.primary().command("EVAL", "for i = 1, 600 do redis.call('SET', 'key:' .. i, i) end", "0");
+            RunningBackup.of(source, folder).once();
+            Load load = Restore.latest(folder).to(uri(source));
+            Load replace = load.with(settings -> settings.existing(Existing.REPLACE));
+            Load keep = load.with(settings -> settings.existing(Existing.KEEP));
+            Thread slow =
+                    new Thread(() -> assertThatThrownBy(replace.with(settings -> settings.keysPerSecond(1))::run));
+            slow.start();
+            Awaitility.await()
+                    .atMost(RunningBackup.BOUND)
+                    .until(() -> source.primary()
+                            .command("EXISTS", OwnKeys.UNNAMED.unfinishedLoad())
+                            .equals(1L));
+            slow.interrupt();
+            slow.join();
+
+            assertThatThrownBy(keep::run)
+                    .hasMessageContainingAll("has not finished", "--existing replace", "unchanged");
+            replace.run();
+            assertThat(keep.run().targetKeys()).isEqualTo(600);
         }
     }
 

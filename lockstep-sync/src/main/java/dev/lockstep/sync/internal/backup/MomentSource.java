@@ -24,6 +24,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
 
 /** Asks all primaries of a source at once for their positions and slots. Confined to one thread. */
 public final class MomentSource implements AutoCloseable {
@@ -31,6 +32,7 @@ public final class MomentSource implements AutoCloseable {
     private static final Duration PATIENCE = Duration.ofSeconds(2);
     private static final CommandWords INFO = CommandWords.of("INFO");
     private static final Pattern KEYS = Pattern.compile("(?m)^db\\d+:keys=(\\d{1,12})");
+    private static final Pattern SERVER_TIME = Pattern.compile("(?m)^server_time_usec:(\\d{1,18})");
     private static final CommandWords EXEC = CommandWords.of("EXEC");
     private static final int ATTEMPTS_IN_A_MOVE = 3;
     private static final List<Integer> PAUSES_MILLIS = List.of(25, 100, 400);
@@ -44,6 +46,7 @@ public final class MomentSource implements AutoCloseable {
     private final Clock clock;
     private final Map<NodeAddress, ServerProbe> probes = new HashMap<>();
     private final MomentSchedule schedule = new MomentSchedule();
+    private @Nullable Instant serverTime;
     private Duration took = Duration.ZERO;
 
     public MomentSource(Deployment source, TopologyWatcher watcher, EventLoopGroup loops, Clock clock) {
@@ -80,6 +83,11 @@ public final class MomentSource implements AutoCloseable {
         }
         throw new RetryLaterException(
                 "the primaries took " + took.toMillis() + " ms to answer, longer than their pause");
+    }
+
+    /** By how much the clock of this machine was ahead of a primary's at the moment that was just taken; zero if that does not tell. */
+    public Duration clockAhead(Moment moment) {
+        return serverTime == null ? Duration.ZERO : Duration.between(serverTime, moment.time());
     }
 
     private Moment ask(int pauseMillis) throws RetryLaterException, InterruptedException {
@@ -150,6 +158,10 @@ public final class MomentSource implements AutoCloseable {
         if (info.contains("\nloading:1")) {
             throw new RetryLaterException("a primary was loading its data");
         }
+        SERVER_TIME
+                .matcher(info)
+                .results()
+                .forEach(time -> serverTime = Instant.ofEpochMilli(Long.parseLong(time.group(1)) / 1_000));
         Map<String, Long> calls = CommandStats.calls(sharded ? String.valueOf(Replies.text(replies.get(2))) : "");
         return new PrimaryAnswer(
                 position,
@@ -170,7 +182,7 @@ public final class MomentSource implements AutoCloseable {
                 continue;
             }
             if (primary == null || !primary.reachable()) {
-                throw new RetryLaterException("shard " + shard.name() + " had no primary that answered");
+                throw new RetryLaterException("shard " + shard.name() + " had no primary that answered the backup");
             }
             ServerProbe probe = probes.get(primary.address());
             if (probe == null) {

@@ -7,17 +7,21 @@ import dev.lockstep.sync.internal.archive.Retention;
 import dev.lockstep.sync.internal.archive.Serial;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.time.Instant;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /** Lists, packs, hands on and deletes the files of a backup. One thread at a time may use it. */
 public final class Tidying {
+    private static final Duration CLOCKS_APART = Duration.ofMinutes(5);
+
     private final Recorder.Context context;
     private final MomentLog log;
     private final boolean deletes;
     private volatile Set<Path> written = Set.of();
     private volatile boolean mayDelete;
+    private volatile @Nullable Duration clockAhead;
     private @Nullable BackupFolder last;
 
     public Tidying(Recorder.Context context, MomentLog log, boolean deletes) {
@@ -35,6 +39,26 @@ public final class Tidying {
     public void spare(Set<Path> runs, boolean all) {
         written = runs;
         mayDelete = !all;
+    }
+
+    /** A moment expires only if the source's clock says so too. Nothing does until this is known. Any thread may call this. */
+    public void clockIsAhead(Duration time) {
+        clockAhead = time.isNegative() ? Duration.ZERO : time;
+        if (time.abs().compareTo(CLOCKS_APART) > 0) {
+            context.warnings()
+                    .accept(
+                            "The clock of this machine is "
+                                    + time.abs().plusSeconds(30).toMinutes() + " minutes "
+                                    + (time.isNegative() ? "behind" : "ahead of")
+                                    + " the source's. Moments get this machine's time, and expire by the earlier clock. Correct the wrong one");
+        }
+    }
+
+    private Instant horizon() {
+        Duration ahead = clockAhead;
+        return deletes && ahead != null
+                ? context.clock().instant().minus(ahead).minus(context.archive().keep())
+                : Instant.EPOCH;
     }
 
     /** Hands files on before it deletes any. If that fails, it still deletes, or the disk would fill up. */
@@ -60,8 +84,7 @@ public final class Tidying {
 
     /** The folder at one time, with what was known before it was read. */
     private final class Look {
-        private final Instant horizon =
-                deletes ? context.clock().instant().minus(context.archive().keep()) : Instant.EPOCH;
+        private final Instant horizon = horizon();
         private final Serial open = log.open();
         private final Set<Path> spared = written;
         private final boolean may = mayDelete;

@@ -18,6 +18,7 @@ import java.util.List;
  * {TAG of 0}:lanes   phase and position of each shard  TargetStore, for ShardRecordWriter
  *                    which keys, and from where        TargetStore
  *                    the register of named copies      CopyRegister, in the unnamed key
+ * {TAG of 0}:load    a load has not finished           LoadRun
  * {TAG of 0}:doubts  keys to be copied again           DoubtStore
  * {TAG of 0}:owner   whose target it is, and :epoch    Ownership
  * </pre>
@@ -71,6 +72,10 @@ public record OwnKeys(String name) {
 
     public String parts() {
         return checkpoints(0) + ":parts";
+    }
+
+    public String unfinishedLoad() {
+        return checkpoints(0) + ":load";
     }
 
     public String trial() {

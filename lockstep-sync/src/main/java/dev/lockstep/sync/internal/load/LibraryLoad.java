@@ -5,11 +5,8 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
-import dev.lockstep.sync.internal.rdb.DumpPayload;
 import dev.lockstep.sync.internal.rdb.LibraryPayload;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
-import dev.lockstep.sync.internal.rdb.RdbType;
-import dev.lockstep.sync.internal.rdb.RestoreStamp;
 import dev.lockstep.sync.internal.server.PassingErrors;
 import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
@@ -53,8 +50,13 @@ final class LibraryLoad {
             throws RetryLaterException, InterruptedException {
         servers.forEach(wanted::putAll);
         if (!context.targetFormat().knows(RdbFormat.REDIS_7)) {
-            if (!wanted.isEmpty()) {
-                throw DumpPayload.librariesRefused(RestoreStamp.of(RdbType.FUNCTION, context.targetFormat()));
+            if (!wanted.isEmpty() && context.selection().isAll()) {
+                throw new OperatorNeededException(
+                        "The files have the function libraries " + wanted.keySet()
+                                + ", and a server before 7.0 has no functions."
+                                + " Choose a newer target. To load only the keys, give a selection such as --exclude 'lockstep:*'");
+            } else if (!wanted.isEmpty()) {
+                warn("The function libraries of the files are left out, because a server before 7.0 has no functions");
             }
             return;
         }

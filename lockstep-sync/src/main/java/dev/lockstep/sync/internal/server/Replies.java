@@ -140,7 +140,8 @@ public final class Replies {
         if (failure.is("NOPERM") && failure.text().matches("(?s).*access.* keys?\\b.*")) {
             return "; let its user access the keys of the data, and those of Lockstep with ~lockstep:*";
         }
-        return failure.is("NOPERM") ? "; grant its user the permission to call " + command.name() : "";
+        String name = command.is(0, "CLIENT") && command.count() > 1 ? "CLIENT " + command.text(1) : command.name();
+        return failure.is("NOPERM") ? "; grant its user the permission to call " + name : "";
     }
 
     /** The bytes of a bulk string; null for any other reply. */
