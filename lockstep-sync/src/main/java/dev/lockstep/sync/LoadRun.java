@@ -4,6 +4,7 @@ import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.load.LoadChoices;
 import dev.lockstep.sync.internal.load.Pulse;
 import dev.lockstep.sync.internal.load.TargetLoad;
+import dev.lockstep.sync.internal.load.UnfinishedLoad;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.KeyWalk;
 import dev.lockstep.sync.internal.outlet.LeaseKeeper;
@@ -11,7 +12,6 @@ import dev.lockstep.sync.internal.outlet.ReplicaWait;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetRefusedException;
 import dev.lockstep.sync.internal.outlet.TargetStore;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.ServerLinkOpener;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
@@ -67,13 +67,18 @@ final class LoadRun {
                 settings.options(System::nanoTime, report::warn));
         try (LeaseKeeper keeper = LeaseKeeper.start(context)) {
             TargetLoad load = new TargetLoad(context, files.servers(), choices);
-            long keys = check(load, context, keeper);
+            UnfinishedLoad unfinished;
+            long keys;
+            try (TargetNodes primaries = context.connect()) {
+                unfinished = new UnfinishedLoad(primaries, context);
+                keys = check(load, primaries, unfinished, context, keeper);
+            }
             if (!loads) {
                 return files.result(0, keys);
             }
             boolean done = false;
             try {
-                LoadResult result = load(load, context, keeper);
+                LoadResult result = load(load, unfinished, context, keeper);
                 done = true;
                 return result;
             } finally {
@@ -115,47 +120,32 @@ final class LoadRun {
                 "The target may keep keys that begin with lockstep:. The same command removes them when it runs again");
     }
 
-    /** Returns how many keys the target has besides the lease and its epoch. */
-    private long check(TargetLoad load, CopyContext context, LeaseKeeper keeper)
+    /** Returns how many keys the target has besides those of loads. */
+    private long check(
+            TargetLoad load, TargetNodes primaries, UnfinishedLoad unfinished, CopyContext context, LeaseKeeper keeper)
             throws RetryLaterException, InterruptedException {
-        try (TargetNodes primaries = context.connect()) {
-            context.ownership().register().join(primaries.records().replies());
-            if (settings.existing() == Existing.FAIL) {
-                new ExistingKeys(primaries, context)
-                        .requireNone("the files have not", ". --existing keep adds only the keys that are missing");
-            }
-            long unfinished = Replies.number(
-                                    primaries
-                                            .records()
-                                            .replies()
-                                            .askOrError(CommandWords.of(
-                                                    "PTTL", primaries.own().unfinishedLoad())),
-                                    -2)
-                            == -2
-                    ? 0
-                    : 1;
-            if (unfinished > 0 && settings.existing() == Existing.KEEP) {
-                throw new OperatorNeededException(
-                        "An earlier load into this target has not finished, and --existing keep would keep its keys:"
-                                + " they may have old values, and expiry times that are thousands of years too late. Use --existing replace."
-                                + " If you have removed those keys, run DEL '"
-                                + primaries.own().unfinishedLoad() + "'");
-            }
-            report.begin(LoadListener.Phase.CHECK, files.bytes());
-            byte[] reserve = new byte[RESERVE_BYTES];
-            try {
-                load.check(primaries, pulse(primaries, keeper));
-            } finally {
-                Reference.reachabilityFence(reserve);
-            }
-            if (settings.existing() == Existing.WIPE) {
-                new ExistingKeys(primaries, context).warnOfWipe();
-            }
-            return TargetLoad.keys(primaries) - 2 - unfinished;
+        context.ownership().register().join(primaries.records().replies());
+        if (settings.existing() == Existing.FAIL) {
+            new ExistingKeys(primaries, context)
+                    .requireNone("the files have not", ". --existing keep adds only the keys that are missing");
         }
+        if (settings.existing() == Existing.KEEP) {
+            unfinished.checkForKeep();
+        }
+        report.begin(LoadListener.Phase.CHECK, files.bytes());
+        byte[] reserve = new byte[RESERVE_BYTES];
+        try {
+            load.check(primaries, pulse(primaries, keeper));
+        } finally {
+            Reference.reachabilityFence(reserve);
+        }
+        if (settings.existing() == Existing.WIPE) {
+            new ExistingKeys(primaries, context).warnOfWipe();
+        }
+        return TargetLoad.keys(primaries) - (unfinished.wasThere() ? 3 : 2);
     }
 
-    private LoadResult load(TargetLoad load, CopyContext context, LeaseKeeper keeper)
+    private LoadResult load(TargetLoad load, UnfinishedLoad unfinished, CopyContext context, LeaseKeeper keeper)
             throws RetryLaterException, InterruptedException {
         for (int attempt = 1; ; attempt++) {
             try (TargetNodes primaries = attempt == 1 ? connect(context) : connectAtRest(context)) {
@@ -169,14 +159,14 @@ final class LoadRun {
                     new ExistingKeys(primaries, context).remove();
                 }
                 if (settings.existing() != Existing.KEEP) {
-                    primaries
-                            .records()
-                            .replies()
-                            .ask(CommandWords.of("SET", primaries.own().unfinishedLoad(), "1"));
+                    unfinished.begin(primaries);
                 }
                 long expired = load.load(primaries, pulse(primaries, keeper));
                 awaitReplicas(primaries, context);
                 keeper.throwFailure();
+                if (settings.existing() != Existing.KEEP) {
+                    unfinished.end(primaries);
+                }
                 return files.result(expired, leave(primaries, keeper));
             } catch (RetryLaterException e) {
                 if (String.valueOf(e.getMessage()).contains(": OOM ")) {
@@ -272,10 +262,7 @@ final class LoadRun {
                 .records()
                 .replies()
                 .ask(CommandWords.of(
-                        "DEL",
-                        primaries.own().owner(),
-                        primaries.own().epoch(),
-                        primaries.own().unfinishedLoad()));
+                        "DEL", primaries.own().owner(), primaries.own().epoch()));
         return TargetLoad.keys(primaries);
     }
 }

@@ -20,6 +20,7 @@ import java.util.List;
 import java.util.Optional;
 import java.util.concurrent.atomic.AtomicBoolean;
 import org.awaitility.Awaitility;
+import org.junit.jupiter.api.Assumptions;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
@@ -222,21 +223,45 @@ class BackupNightIT {
             Load load = Restore.latest(folder).to(uri(source));
             Load replace = load.with(settings -> settings.existing(Existing.REPLACE));
             Load keep = load.with(settings -> settings.existing(Existing.KEEP));
-            Thread slow =
-                    new Thread(() -> assertThatThrownBy(replace.with(settings -> settings.keysPerSecond(1))::run));
-            slow.start();
-            Awaitility.await()
-                    .atMost(RunningBackup.BOUND)
-                    .until(() -> source.primary()
-                            .command("EXISTS", OwnKeys.UNNAMED.unfinishedLoad())
-                            .equals(1L));
-            slow.interrupt();
-            slow.join();
+            stopEarly(
+                    replace.with(settings -> settings.mapPrefix("key:", "old:").include("key:*")), source, "old:");
+            assertThat(keep.run().warnings()).anyMatch(text -> text.contains("has not finished"));
 
+            stopEarly(replace, source, "everything");
             assertThatThrownBy(keep::run)
                     .hasMessageContainingAll("has not finished", "--existing replace", "unchanged");
             replace.run();
             assertThat(keep.run().targetKeys()).isEqualTo(600);
+        }
+    }
+
+    private static void stopEarly(Load load, LocalDeployment target, String selection) throws InterruptedException {
+        Thread slow = new Thread(() -> assertThatThrownBy(load.with(settings -> settings.keysPerSecond(1))::run));
+        slow.start();
+        Awaitility.await()
+                .atMost(RunningBackup.BOUND)
+                .until(() -> String.valueOf(target.primary().command("GET", OwnKeys.UNNAMED.unfinishedLoad()))
+                        .contains(selection));
+        slow.interrupt();
+        slow.join();
+    }
+
+    @Test
+    void aTargetWithoutFunctionsTakesTheKeysAsItsRefusalAdvises() throws Exception {
+        String code = "#!lua name=a\nredis.register_function('f', function() end)";
+        Path snapshot = Files.writeString(
+                folder.resolve("dump.rdb"),
+                "REDIS0010\u00f5" + (char) code.length() + code + "\u00fe\0\0\1k\1v\u00ff" + "\0".repeat(8),
+                StandardCharsets.ISO_8859_1);
+        try (LocalDeployment target = LocalRedis.standalone().start()) {
+            Assumptions.assumeFalse(Releases.knows(target, "FUNCTION"), "only a server before 7.0 has no functions");
+            Load load = Load.from(snapshot).to(uri(target));
+
+            assertThatThrownBy(load::run).hasMessageContaining("--exclude 'lockstep:*'");
+            assertThat(load.with(settings -> settings.exclude("lockstep:*"))
+                            .run()
+                            .targetKeys())
+                    .isOne();
         }
     }
 

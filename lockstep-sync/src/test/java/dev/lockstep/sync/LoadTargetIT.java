@@ -72,7 +72,7 @@ class LoadTargetIT {
         ByteArrayOutputStream bytes = new ByteArrayOutputStream();
         bytes.write(Files.readAllBytes(ServerFolders.snapshot(target)));
         bytes.write(commands(lines));
-        target.flushAll();
+        server.command("FLUSHALL", "SYNC"); // Valkey would free the memory later
         return Files.write(folder.resolve("a.aof"), bytes.toByteArray());
     }
 

@@ -84,13 +84,23 @@ public final class SnapshotKeys {
         RdbSplitter first = walk();
         first.next();
         if (Gap.between(first.facts().format(), target).mayRefuse(allowed)) {
-            requireEachCrosses(target, modules, allowed, copied);
+            requireCrossing(target, modules, allowed, copied, true);
         }
     }
 
-    /** As {@link #requireAllCross}, but always reads the whole snapshot, and so finds every module that the target lacks. */
+    /** As {@link #requireAllCross}, but always reads the whole snapshot, and so finds every module that the target lacks. It leaves out libraries. */
     public void requireEachCrosses(
             RdbFormat target, ModuleTrial modules, Set<Loss> allowed, BiPredicate<Integer, byte[]> copied)
+            throws IOException, InterruptedException, RetryLaterException {
+        requireCrossing(target, modules, allowed, copied, false);
+    }
+
+    private void requireCrossing(
+            RdbFormat target,
+            ModuleTrial modules,
+            Set<Loss> allowed,
+            BiPredicate<Integer, byte[]> copied,
+            boolean withLibraries)
             throws IOException, InterruptedException, RetryLaterException {
         RdbSplitter keys = walk();
         for (RdbSplitter.Item item = keys.next(); item != RdbSplitter.Item.END; item = keys.next()) {
@@ -101,9 +111,10 @@ public final class SnapshotKeys {
                 continue;
             }
             if (item == RdbSplitter.Item.FUNCTION) {
-                throw DumpPayload.librariesRefused(stamp);
-            }
-            if (!isOwn(keys.db(), keys.key()) && copied.test(keys.db(), copy(keys.key()))) {
+                if (withLibraries) {
+                    throw DumpPayload.librariesRefused(stamp);
+                }
+            } else if (!isOwn(keys.db(), keys.key()) && copied.test(keys.db(), copy(keys.key()))) {
                 try {
                     Conversion value = keys.value().conversion(target, allowed);
                     if (untried != null) {

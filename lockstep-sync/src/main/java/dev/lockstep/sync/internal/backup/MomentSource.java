@@ -105,7 +105,7 @@ public final class MomentSource implements AutoCloseable {
                 return moment;
             }
         }
-        throw new RetryLaterException("slots were moving");
+        throw new RetryLaterException("slots were moving to and fro, or had no owner that answered");
     }
 
     private List<PrimaryAnswer> round(List<Replies> primaries, int pauseMillis)

@@ -18,7 +18,7 @@ import java.util.List;
  * {TAG of 0}:lanes   phase and position of each shard  TargetStore, for ShardRecordWriter
  *                    which keys, and from where        TargetStore
  *                    the register of named copies      CopyRegister, in the unnamed key
- * {TAG of 0}:load    a load has not finished           LoadRun
+ * {TAG of 0}:load    a load has not finished           UnfinishedLoad
  * {TAG of 0}:doubts  keys to be copied again           DoubtStore
  * {TAG of 0}:owner   whose target it is, and :epoch    Ownership
  * </pre>
