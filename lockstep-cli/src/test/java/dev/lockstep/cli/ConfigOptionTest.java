@@ -84,7 +84,7 @@ class ConfigOptionTest {
             include: {a: s3cret} | include has a nested value
             include: a: s3cret   | this is not one YAML document
             listen:9641          | this is not one YAML document
-            existing: no         | existing is wrong: expected one of [REPLACE, FAIL, WIPE]
+            existing: no         | existing is wrong: expected one of [REPLACE, FAIL, WIPE, KEEP]
             verify-rate: 1e3     | verify-rate is wrong: '1e3' is not a whole number
             databases: [0, x]    | databases is wrong: 'x' is not a whole number
             exclude: a:*, b:*    | exclude seems to have several values in one
