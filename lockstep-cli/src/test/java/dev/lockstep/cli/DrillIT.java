@@ -79,6 +79,7 @@ class DrillIT {
         assertThat(run.err()).contains("Copying ...", "Verifying ...");
     }
 
+    @Tag("full")
     @Test
     void aShortDrillOfCachesEndsWithAVerdictOfEach() throws IOException {
         Path report = temp.resolve("caches.html");

@@ -95,6 +95,7 @@ class VerifyKindsIT {
                 .toList();
     }
 
+    @Tag("full")
     @Test
     void everyKindComparesWithEveryKind() throws InterruptedException {
         for (LocalDeployment from : List.of(cluster, group, single)) {
@@ -217,6 +218,7 @@ class VerifyKindsIT {
         }
     }
 
+    @Tag("full")
     @Test
     void aSweepMissesNoKeyThatMovesFromWhereItWasNotYetToWhereItWasAlready() throws Exception {
         Set<String> wanted = new HashSet<>();

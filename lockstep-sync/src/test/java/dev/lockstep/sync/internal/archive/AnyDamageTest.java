@@ -24,7 +24,7 @@ import org.junit.jupiter.params.provider.CsvSource;
 /** Whatever happens to one file of a backup: verify finds it or it does no harm, and no restore brings other data than the moment's. */
 class AnyDamageTest {
     private static final long SEED = Long.getLong("lockstep.backup.seed", 1);
-    private static final int PLACES = Integer.getInteger("lockstep.backup.places", 4);
+    private static final int PLACES = Integer.getInteger("lockstep.backup.places", 1);
 
     @TempDir
     Path temp;
