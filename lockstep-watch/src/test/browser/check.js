@@ -101,7 +101,7 @@ async function aBackupStops(source) {
     await shows(page, '#backups [data-code=no-backup]');
     const backup = lockstep('backup', '--from', source.uri, '--dir', folder, '--after', '/bin/true');
     await shows(page, 'h1[data-health=ok]');
-    await shows(page, '#backups .figures', /Uploaded up to\s*\d+ s ago/);
+    await shows(page, '#backups .figures', /Uploaded up to\s*[\d.]+ s ago/);
     await shows(page, '#backups .figures', /Last sound moment.* s ago/);
     await backup.stop();
     await shows(page, '#backups [data-code=backup-old]');
