@@ -1,5 +1,6 @@
 package dev.lockstep.cli;
 
+import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.sync.BackupState;
 import dev.lockstep.sync.FileCheck;
 import java.time.Duration;
@@ -40,15 +41,12 @@ record FolderFacts(
     /** The answer to {@code --max-age}. */
     record Age(boolean ok, @Nullable String restores, String why) {
 
-        /** A clock that is less ahead does no harm. */
-        private static final Duration CLOCKS_APART = Duration.ofMinutes(5);
-
         static Age of(Optional<Instant> restores, Duration most, Instant now) {
             if (restores.isEmpty()) {
                 return new Age(false, null, "the latest moment cannot be restored");
             }
             Instant time = restores.get();
-            if (time.isAfter(now.plus(CLOCKS_APART))) {
+            if (BackupReport.isInFuture(time, now)) {
                 return new Age(false, time.toString(), "the latest moment is in the future, so its age is not known");
             }
             boolean ok = !time.plus(most).isBefore(now);

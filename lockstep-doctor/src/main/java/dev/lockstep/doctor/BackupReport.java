@@ -95,7 +95,7 @@ public record BackupReport(
             age = Math.max(0, Duration.between(latest, now).toSeconds());
             if (latest.plus(mostAge).isBefore(now)) {
                 findings.add(old(folder, latest, age));
-            } else if (latest.isAfter(now.plus(CLOCKS_APART))) {
+            } else if (isInFuture(latest, now)) {
                 findings.add(finding(
                         "backup-in-future",
                         folder,
@@ -134,6 +134,11 @@ public record BackupReport(
                 content.gaps,
                 List.copyOf(findings),
                 upload);
+    }
+
+    /** Whether a moment is so far ahead of this clock that its age is not known. */
+    public static boolean isInFuture(Instant moment, Instant now) {
+        return moment.isAfter(now.plus(CLOCKS_APART));
     }
 
     private static boolean isBehind(Upload upload, @Nullable Instant latest, Duration mostAge, Instant now) {

@@ -35,14 +35,7 @@ public final class Retention {
         this.backup = backup;
         Timeline timeline = backup.timeline();
         List<Timeline.Stretch> all = timeline.stretches();
-        int from = Math.max(0, all.size() - 1);
-        while (from > 0 && all.get(from).runs().equals(all.get(all.size() - 1).runs())) {
-            from--;
-        }
-        boolean hasEarlierRun = !all.isEmpty()
-                && !all.get(from).runs().equals(all.get(all.size() - 1).runs());
-        List<Timeline.Stretch> kept =
-                new ArrayList<>(all.subList(hasEarlierRun ? from : Math.max(0, all.size() - 1), all.size()));
+        List<Timeline.Stretch> kept = new ArrayList<>(sinceTheRunBefore(all));
         timeline.latest().ifPresent(kept::add);
         pinned(timeline).ifPresent(kept::add);
         Stream.concat(all.stream(), timeline.named().stream())
@@ -63,6 +56,17 @@ public final class Retention {
                 .filter(run -> all.isEmpty() || !run.writtenAt().isBefore(horizon))
                 .forEach(run -> runs.add(run.folder()));
         timeline.lastByClock().ifPresent(last -> last.runs().forEach(this::keepTheOneBefore));
+    }
+
+    /** The last stretch that needs other runs than the latest does, and all after it. If there is none, only the latest. */
+    private static List<Timeline.Stretch> sinceTheRunBefore(List<Timeline.Stretch> all) {
+        int latest = all.size() - 1;
+        for (int from = latest - 1; from >= 0; from--) {
+            if (!all.get(from).runs().equals(all.get(latest).runs())) {
+                return all.subList(from, all.size());
+            }
+        }
+        return all.subList(Math.max(0, latest), all.size());
     }
 
     private void keepTheOneBefore(Run latest) {

@@ -27,7 +27,7 @@ public record UploadNote(
         String failure) {
     public static final String FILE = ".uploaded";
 
-    /** Empty if no file was ever to be handed on, or the note cannot be read. The next upload writes it anew. */
+    /** Empty if the backup never had a program that uploads, or if the note is unreadable. A backup with such a program replaces it. */
     public static Optional<UploadNote> read(Path folder) {
         try {
             List<String> lines = CheckedText.checked(CheckedText.lines(folder.resolve(FILE)));

@@ -41,10 +41,10 @@ record PrimaryAnswer(Position position, long keys, String nodes, long keysIn, lo
     }
 
     /**
-     * One answer of each primary, so that no key that moves is missed at both its ends. That would happen if its receiver had answered
-     * before the move, and its giver after it. So whoever has received keys between the two rounds counts with its second answer.
+     * Chooses one answer of each primary, so that the moment has every key that moves. It would miss a key if the receiver answered
+     * before the move, and the giver after it. So this takes the second answer of each primary that received keys between the rounds.
      *
-     * @return null if one of those has also given keys away
+     * @return null if such a primary has also given keys away
      */
     static @Nullable List<PrimaryAnswer> withoutLoss(List<PrimaryAnswer> first, List<PrimaryAnswer> second) {
         List<PrimaryAnswer> chosen = new ArrayList<>();
