@@ -56,7 +56,7 @@ class ArchitectureTest {
             "Watch Http",
             "topology nearcache sync drill doctor cli local",
             "TopologyWatcher Drill CopyDrill DatabaseDrill Application Sync Verify Observation Asker Deadline Flow NodeProxy"
-                    + " ClientProgram Certificates RepeatedComparison WatcherLoop TopologyMonitor Load LoadRun LoadProgress Restore FolderCheck Backup BackupAge VerifyCommand Until");
+                    + " ClientProgram Certificates RepeatedComparison WatcherLoop TopologyMonitor Load LoadRun LoadProgress Restore FolderCheck Backup BackupAge VerifyCommand Until AcceptOption");
 
     /** The drill draws only from a seed; sync draws keys of hashes, and names. */
     private static final Map<String, String> RANDOM = Map.of(

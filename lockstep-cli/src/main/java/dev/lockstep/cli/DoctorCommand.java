@@ -1,6 +1,7 @@
 package dev.lockstep.cli;
 
 import com.fasterxml.jackson.annotation.JsonInclude;
+import dev.lockstep.doctor.Acceptance;
 import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.doctor.Doctor;
 import dev.lockstep.doctor.Report;
@@ -9,9 +10,11 @@ import dev.lockstep.topology.Deployment;
 import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Objects;
 import java.util.concurrent.Callable;
 import java.util.stream.Stream;
 import picocli.CommandLine.Command;
+import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.Parameters;
@@ -43,12 +46,12 @@ import picocli.CommandLine.Parameters;
 final class DoctorCommand implements Callable<Integer> {
 
     @Parameters(
-            paramLabel = "URI",
+            paramLabel = "[NAME=]URI",
             arity = "1..*",
             description = "The deployments, best in quotes.",
-            converter = DeploymentConverter.class)
+            converter = Patient.Converter.class)
     @SuppressWarnings("NullAway.Init") // picocli sets it
-    private List<Deployment> deployments;
+    private List<Patient> deployments;
 
     @Option(
             names = "--fail-on",
@@ -73,28 +76,44 @@ final class DoctorCommand implements Callable<Integer> {
     private final BackupAge backupAge = new BackupAge();
 
     @Mixin
+    private final AcceptOption accept = new AcceptOption();
+
+    @Mixin
     private final CommonOptions common = new CommonOptions();
 
     @Override
     public Integer call() throws Exception {
         Output output = common.output();
-        return StopSignal.stops(ExitCode.INTERRUPTED, () -> run(output));
+        AcceptedFindings accepted;
+        try {
+            List<String> names = Stream.concat(
+                            deployments.stream().map(Patient::name),
+                            folders.stream().map(Path::toString))
+                    .toList();
+            accepted = accept.sorter(names);
+        } catch (IllegalArgumentException e) {
+            throw common.misuse(e);
+        }
+        return StopSignal.stops(ExitCode.INTERRUPTED, () -> run(output, accepted));
     }
 
-    private ExitCode run(Output output) {
+    private ExitCode run(Output output, AcceptedFindings accepted) {
         List<Report> reports = new ArrayList<>();
-        for (Deployment deployment : deployments) {
-            Report report = Doctor.examine(deployment);
+        for (Patient patient : deployments) {
+            Report report = accepted.without(patient.name, Doctor.examine(patient.deployment));
             reports.add(report);
             if (!json) {
                 output.lines(DoctorText.lines(report));
             }
         }
-        List<BackupReport> backups = folders.stream().map(backupAge::examine).toList();
+        List<BackupReport> backups = folders.stream()
+                .map(folder -> accepted.without(folder.toString(), backupAge.examine(folder)))
+                .toList();
         if (json) {
-            output.json(new Facts(1, reports, backups));
+            output.json(new Facts(1, reports, backups, accepted.all()));
         } else {
             backups.forEach(backup -> output.lines(DoctorText.lines(backup)));
+            output.lines(accepted.lines());
         }
         if (reports.stream().anyMatch(report -> report.servers() == 0)) {
             return ExitCode.CANNOT_CONNECT;
@@ -110,5 +129,20 @@ final class DoctorCommand implements Callable<Integer> {
     private record Facts(
             int schemaVersion,
             List<Report> deployments,
-            @JsonInclude(JsonInclude.Include.NON_EMPTY) List<BackupReport> backups) {}
+            @JsonInclude(JsonInclude.Include.NON_EMPTY) List<BackupReport> backups,
+            @JsonInclude(JsonInclude.Include.NON_EMPTY) List<AcceptedFindings.Entry> accepted) {}
+
+    /** A deployment, and the name by which --accept knows it. */
+    private record Patient(String name, Deployment deployment) {
+
+        static final class Converter implements ITypeConverter<Patient> {
+
+            @Override
+            public Patient convert(String text) {
+                Named named = Named.uri(text);
+                Deployment deployment = new DeploymentConverter().convert(named.value());
+                return new Patient(Objects.requireNonNullElse(named.name(), Acceptance.nameOf(deployment)), deployment);
+            }
+        }
+    }
 }

@@ -11,8 +11,6 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;
@@ -40,12 +38,6 @@ import picocli.CommandLine.Parameters;
         })
 final class WatchCommand implements Callable<Integer> {
 
-    /** The name ends at the first '=' that a scheme follows. A URI without a name may have such a '=' only after its own scheme. */
-    private static final Pattern NAMED = Pattern.compile("(?s)(?![\\w+-]+://)(.*?)=([\\w+-]+://.*)");
-
-    /** A folder with '=' in its path is written with a '/' before that, as in ./a=b. */
-    private static final Pattern NAMED_FOLDER = Pattern.compile("(?s)([^=/]*)=(.+)");
-
     @Parameters(paramLabel = "[NAME=]URI", description = "The deployments, best in quotes.")
     private List<String> deployments = new ArrayList<>();
 
@@ -63,6 +55,17 @@ final class WatchCommand implements Callable<Integer> {
             converter = Durations.class,
             order = 2)
     private @Nullable Duration copyLag;
+
+    @Option(
+            names = "--replica-lag",
+            paramLabel = "TIME",
+            description = "From which lag on a replica counts as lagging. Default: 10s.",
+            converter = Durations.class,
+            order = 3)
+    private @Nullable Duration replicaLag;
+
+    @Mixin
+    private final AcceptOption accepted = new AcceptOption();
 
     @Option(
             names = "--backup",
@@ -145,17 +148,21 @@ final class WatchCommand implements Callable<Integer> {
         }
         WatchSettings settings = new WatchSettings(Access.of(listen, token.read()), history).alarmOn(alarmOn);
         for (String text : deployments) {
-            Named named = Named.of(text, NAMED);
-            settings.deployment(named.name, Deployment.parse(named.value, System.getenv()));
+            Named named = Named.uri(text);
+            settings.deployment(named.name(), Deployment.parse(named.value(), System.getenv()));
         }
         for (String text : copies) {
-            Named named = Named.of(text, NAMED);
-            settings.copy(named.name, named.value);
+            Named named = Named.uri(text);
+            settings.copy(named.name(), named.value());
         }
         for (String text : backups) {
-            Named named = Named.of(text, NAMED_FOLDER);
-            Path folder = Path.of(named.value);
-            settings.backup(named.name, folder, () -> backupAge.examine(folder));
+            Named named = Named.folder(text);
+            Path folder = Path.of(named.value());
+            settings.backup(named.name(), folder, () -> backupAge.examine(folder));
+        }
+        accepted.read().forEach(settings::accept);
+        if (replicaLag != null) {
+            settings.replicaLag(replicaLag);
         }
         if (copyLag != null) {
             settings.copyLag(copyLag);
@@ -164,13 +171,5 @@ final class WatchCommand implements Callable<Integer> {
             settings.alarmCommand(alarmCommand);
         }
         return alarmUrl == null ? settings : settings.alarmUrl(alarmUrl);
-    }
-
-    private record Named(@Nullable String name, String value) {
-
-        static Named of(String text, Pattern form) {
-            Matcher parts = form.matcher(text.strip());
-            return parts.matches() ? new Named(parts.group(1), parts.group(2)) : new Named(null, text);
-        }
     }
 }

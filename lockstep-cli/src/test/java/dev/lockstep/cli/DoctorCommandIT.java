@@ -30,6 +30,15 @@ class DoctorCommandIT {
             assertThat(finding.at("/code").asString()).isEqualTo("passwords-differ");
             assertThat(finding.at("/severity").asString()).isEqualTo("ERROR");
             Released.holds("doctor", ill);
+
+            Run accepted =
+                    Run.of("doctor", "shop=" + group.uri(), "--accept", "shop=passwords-differ until 2999-01-01");
+            assertThat(accepted.code()).isZero();
+            assertThat(accepted.out())
+                    .contains("Accepted:", "shop: passwords-differ at ", "until 2999-01-02T00:00:00Z");
+            assertThat(Run.of("doctor", group.uri(), "--accept", "shop=passwords-differ")
+                            .err())
+                    .contains("Expected one of: mymaster");
         }
     }
 

@@ -29,6 +29,10 @@ public record BackupReport(
         List<Finding> findings,
         @Nullable Upload upload) {
 
+    /** The codes of all findings about a backup. */
+    public static final List<String> CODES =
+            List.of("backup-old", "backup-unreadable", "backup-damaged", "backup-in-future", "backup-upload-behind");
+
     /** A clock that is less ahead does no harm. */
     private static final Duration CLOCKS_APART = Duration.ofMinutes(5);
 
@@ -73,6 +77,11 @@ public record BackupReport(
             long bytes,
             int gaps,
             List<String> damage) {}
+
+    /** The same with other findings. */
+    public BackupReport withFindings(List<Finding> others) {
+        return new BackupReport(folder, deployment, oldest, latest, ageSeconds, bytes, gaps, others, upload);
+    }
 
     /** @param mostAge how old the last sound moment may be */
     public static BackupReport of(String folder, Content content, Duration mostAge, Instant now) {

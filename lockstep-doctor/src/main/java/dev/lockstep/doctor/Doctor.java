@@ -1,6 +1,7 @@
 package dev.lockstep.doctor;
 
 import dev.lockstep.topology.Deployment;
+import java.util.List;
 
 /**
  * Examines a deployment as it is now: what a failover would lose, whether one can succeed, and what is about to break.
@@ -17,6 +18,11 @@ public final class Doctor {
             "+ping +info +config|get +time +command|info +acl|list +cluster|nodes +cluster|info +cluster|slots";
 
     private Doctor() {}
+
+    /** The codes of all findings about a deployment. */
+    public static List<String> codes() {
+        return Rule.all().stream().map(Rule::code).toList();
+    }
 
     /** Asks all servers of the deployment, which takes a few seconds, and changes nothing. */
     public static Report examine(Deployment deployment) {

@@ -42,6 +42,6 @@ record ShardServers(Shard shard, @Nullable Server primary, List<Server> replicas
     }
 
     Place where() {
-        return new Place(name(), null, name());
+        return new Place(name(), null, shard.label());
     }
 }

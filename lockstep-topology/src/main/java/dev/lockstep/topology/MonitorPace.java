@@ -6,6 +6,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.function.Consumer;
 import java.util.function.LongUnaryOperator;
+import org.jspecify.annotations.Nullable;
 
 /**
  * The pace of a {@link TopologyMonitor}. All polls fall on the same moments. One short turn sends them, and one whole turn takes their
@@ -23,6 +24,7 @@ final class MonitorPace implements Pace {
 
     private final long heartbeat;
     private final Consumer<NodeReport> reports;
+    private final @Nullable DataListener data;
 
     private List<LongUnaryOperator> resting = new ArrayList<>();
     private long pollsDue = Long.MAX_VALUE;
@@ -33,9 +35,10 @@ final class MonitorPace implements Pace {
     private long roundAt;
     private boolean outdated;
 
-    MonitorPace(Duration heartbeat, Consumer<NodeReport> reports, long now) {
+    MonitorPace(Duration heartbeat, Consumer<NodeReport> reports, @Nullable DataListener data, long now) {
         this.heartbeat = heartbeat.toNanos();
         this.reports = reports;
+        this.data = data;
         this.wholeDue = now;
         this.turnAt = now;
         this.roundAt = now;
@@ -95,5 +98,10 @@ final class MonitorPace implements Pace {
     @Override
     public void answered(NodeReport report) {
         reports.accept(report);
+    }
+
+    @Override
+    public @Nullable DataListener dataListener() {
+        return data;
     }
 }

@@ -31,6 +31,8 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
     /** A provider's inner address may belong to another server in the user's network, so it is tried seldom. */
     private static final long LONGEST_PAUSE_IF_UNHEARD = Duration.ofSeconds(30).toNanos();
 
+    private final @Nullable DataQuestion data;
+
     private boolean suspected;
     private long suspectedAt;
 
@@ -67,6 +69,8 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
                 context,
                 ConnectionStyle.toDataNode(context.deployment()),
                 () -> context.dialer().connect(address));
+        DataListener listener = context.pace().dataListener();
+        this.data = listener == null ? null : new DataQuestion(address, listener);
     }
 
     @Override
@@ -74,7 +78,8 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
         RedisAsyncCommands<String, String> commands = connection.async();
         if (!context.dialer().deployment().isGreeted()) {
             return AdminConnection.text(commands, "PING")
-                    .thenApply(pong -> new Answer(null, "", identified ? null : "", null, null, null, Abilities.NONE));
+                    .thenApply(pong ->
+                            new Answer(null, "", identified ? null : "", null, null, null, null, Abilities.NONE));
         }
         boolean pinged = identified && standing != null && standing.told() == null;
         CompletableFuture<@Nullable String> replication =
@@ -92,6 +97,9 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
                 context.pace().countsChanges() && (urgent || suspected) && info() != null
                         ? AdminConnection.text(commands, "INFO", "persistence")
                         : CompletableFuture.completedFuture("");
+        CompletableFuture<@Nullable String> held = data != null && identified && saysPrimary()
+                ? data.ask(commands, version, now)
+                : CompletableFuture.completedFuture(null);
         boolean wanted = context.cluster() && (urgent || suspected || mapNow);
         CompletableFuture<@Nullable MapAnswer> nodes = wanted
                 ? AdminConnection.text(commands, "CLUSTER", "NODES").handle(MapAnswer::new)
@@ -108,7 +116,7 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
                 && before != null
                 && before.role() == Role.REPLICA
                 && context.deployment().mode() != Deployment.Mode.STANDALONE;
-        return CompletableFuture.allOf(replication, persistence, server, counted, nodes, preferred)
+        return CompletableFuture.allOf(replication, persistence, server, counted, held, nodes, preferred)
                 .thenCompose(done -> hurried
                         ? CompletableFuture.<@Nullable Abilities>completedFuture(null)
                         : abilities(connection, replication.join(), server.join(), process, known))
@@ -117,6 +125,7 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
                         persistence.join(),
                         server.join(),
                         counted.join(),
+                        held.join(),
                         nodes.join(),
                         preferred.join(),
                         offered));
@@ -168,6 +177,7 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
             String persistence,
             @Nullable String server,
             @Nullable String clients,
+            @Nullable String data,
             @Nullable MapAnswer nodes,
             @Nullable PreferredHosts hosts,
             @Nullable Abilities abilities) {}
@@ -206,6 +216,7 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
                 Standing seen = standing(answer.replication());
                 accept(seen);
                 count(answer.clients(), seen.role());
+                reportData(answer.data());
                 if (seen.info() != null) {
                     report(seen.info(), answer.persistence());
                 }
@@ -232,6 +243,27 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
         }
     }
 
+    /** A proxy that names no role may close the connection at a question that it does not know. */
+    private boolean saysPrimary() {
+        return standing != null && standing.told() == Role.PRIMARY;
+    }
+
+    private void reportData(@Nullable String info) {
+        if (data == null) {
+            return;
+        }
+        if (!saysPrimary()) {
+            data.beginAnew();
+            return;
+        }
+        if (info != null) {
+            data.answered(info);
+        }
+        if (data.isFirst()) {
+            pollNow(); // before the applications have filled an empty primary again
+        }
+    }
+
     private void report(ReplicationInfo seen, String persistence) {
         long changes = new InfoText(persistence).number("rdb_changes_since_last_save", -1);
         Duration took = Duration.ofNanos(context.clock().getAsLong() - polledAt());
@@ -240,6 +272,9 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
 
     private void identify(InfoText text) {
         identified = true;
+        if (data != null) {
+            data.beginAnew();
+        }
         String newRunId = runIdIn(text);
         sameLandings = Objects.equals(newRunId, runId) ? sameLandings + 1 : 1;
         if (newRunId == null || !newRunId.equals(runId)) {

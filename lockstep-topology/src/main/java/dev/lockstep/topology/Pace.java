@@ -4,6 +4,7 @@ import dev.lockstep.topology.internal.PollBudget;
 import java.time.Duration;
 import java.util.Collection;
 import java.util.function.LongUnaryOperator;
+import org.jspecify.annotations.Nullable;
 
 /** When a watcher asks the servers, and for what. Belongs to the watcher's thread. */
 interface Pace {
@@ -116,6 +117,11 @@ interface Pace {
 
     /** Whether the polls during a failover ask for {@link NodeReport#changes}. */
     boolean countsChanges();
+
+    /** Null if nobody wants to know about the primaries' data. */
+    default @Nullable DataListener dataListener() {
+        return null;
+    }
 
     /** Takes each answer of a data node. */
     void answered(NodeReport report);

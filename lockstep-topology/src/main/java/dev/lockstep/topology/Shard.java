@@ -1,6 +1,7 @@
 package dev.lockstep.topology;
 
 import java.util.List;
+import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
@@ -22,9 +23,25 @@ public record Shard(
         @Nullable Node primary,
         List<Node> replicas) {
 
+    private static final Pattern HASH = Pattern.compile("[0-9a-f]{8}");
+
     public Shard {
         slots = List.copyOf(slots);
         replicas = List.copyOf(replicas);
+    }
+
+    /** A name for people: {@code slots 0-5460} in a Redis Cluster, where {@link #name} is a hash; else that name. */
+    public String label() {
+        if (slots.isEmpty()) {
+            return "no slots";
+        }
+        if (slots.equals(List.of(SlotRange.ALL)) && !HASH.matcher(name).matches()) {
+            return name;
+        }
+        return "slots "
+                + (slots.size() <= 2
+                        ? SlotRange.text(slots)
+                        : slots.get(0).brief() + " and " + (slots.size() - 1) + " more ranges");
     }
 
     /** The primary, if there is one, and then the replicas. */

@@ -4,6 +4,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
 import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
 
 /**
  * Watches many deployments on one thread, for a program that only looks on, and for a long time. Its watchers cost far less than others,
@@ -30,7 +31,12 @@ public final class TopologyMonitor implements AutoCloseable {
      * @param reports takes each answer of a data node, on the monitor's thread; must not block
      */
     public TopologyWatcher watch(Deployment deployment, Consumer<NodeReport> reports) {
-        Pace pace = new MonitorPace(deployment.heartbeat(), reports, System.nanoTime());
+        return watch(deployment, reports, null);
+    }
+
+    /** As {@link #watch(Deployment, Consumer)}, and also asks each primary about its data. */
+    public TopologyWatcher watch(Deployment deployment, Consumer<NodeReport> reports, @Nullable DataListener data) {
+        Pace pace = new MonitorPace(deployment.heartbeat(), reports, data, System.nanoTime());
         TopologyWatcher watcher = TopologyWatcher.onSharedLoop(deployment, network.resources(), pace, loop);
         watchers.add(watcher);
         return watcher;

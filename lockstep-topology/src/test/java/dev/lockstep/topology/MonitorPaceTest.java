@@ -14,7 +14,7 @@ class MonitorPaceTest {
     private static final long SECOND = Duration.ofSeconds(1).toNanos();
     private static final List<Integer> NODES = IntStream.range(0, 200).boxed().toList();
 
-    private final MonitorPace pace = new MonitorPace(Duration.ofSeconds(1), report -> {}, 0);
+    private final MonitorPace pace = new MonitorPace(Duration.ofSeconds(1), report -> {}, null, 0);
 
     @Test
     void polls_fall_on_the_same_moments_whenever_the_last_ones_were() {

@@ -23,6 +23,9 @@ final class CopyRules {
     private static final String BEHIND = "copy-behind";
     private static final String DIFFERS = "copy-differs";
     private static final String UNVERIFIED = "copy-unverified";
+    private static final String HINDERED = "copy-hindered";
+
+    static final List<String> CODES = List.of(UNREACHABLE, HINDERED, BEHIND, DIFFERS, UNVERIFIED);
 
     private final String where;
     private final Duration mostLag;
@@ -41,7 +44,7 @@ final class CopyRules {
         List<Finding> found = new ArrayList<>();
         if (state.problem() != null) {
             found.add(finding(
-                    "copy-hindered",
+                    HINDERED,
                     Severity.ERROR,
                     where + " makes no progress: " + state.problem(),
                     "The target gets no new writes. If the spool fills up, everything must be copied again.",

@@ -1,5 +1,8 @@
 package dev.lockstep.watch;
 
+import static com.fasterxml.jackson.annotation.JsonInclude.Include.NON_NULL;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
 import java.time.Instant;
 import org.jspecify.annotations.Nullable;
 
@@ -10,6 +13,7 @@ import org.jspecify.annotations.Nullable;
  * @param outageMillis for a failover: from the last write at the former primary to the first at the new one
  * @param keptUntil nothing that was written before this moment is lost
  * @param lostBytes at least so much of the former primary's stream is lost; null if no loss was seen
+ * @param cause of lost data, as {@link Loss} names it
  */
 record Event(
         Instant at,
@@ -19,7 +23,10 @@ record Event(
         @Nullable String former,
         @Nullable Long outageMillis,
         @Nullable Instant keptUntil,
-        @Nullable Long lostBytes) {
+        @Nullable Long lostBytes,
+        @JsonInclude(NON_NULL) @Nullable Long keysBefore,
+        @JsonInclude(NON_NULL) @Nullable Long keysAfter,
+        @JsonInclude(NON_NULL) @Nullable String cause) {
 
     static final String FAILOVER = "failover";
     static final String SWITCHOVER = "switchover";
@@ -34,11 +41,43 @@ record Event(
         Json.required(at, kind, shard, server);
     }
 
+    Event(
+            Instant at,
+            String kind,
+            String shard,
+            String server,
+            @Nullable String former,
+            @Nullable Long outageMillis,
+            @Nullable Instant keptUntil,
+            @Nullable Long lostBytes) {
+        this(at, kind, shard, server, former, outageMillis, keptUntil, lostBytes, null, null, null);
+    }
+
+    static Event of(long at, Loss loss) {
+        return new Event(
+                Instant.ofEpochMilli(at),
+                Loss.CODE,
+                loss.shard(),
+                loss.server(),
+                null,
+                null,
+                null,
+                null,
+                loss.keysBefore(),
+                loss.keysAfter(),
+                loss.cause());
+    }
+
     static Event of(long at, String kind, String shard, String server) {
         return new Event(Instant.ofEpochMilli(at), kind, shard, server, null, null, null, null);
     }
 
     Event lasting(long millis) {
         return new Event(at, kind, shard, server, former, Math.max(0, millis), keptUntil, lostBytes);
+    }
+
+    Event inShard(String name) {
+        return new Event(
+                at, kind, name, server, former, outageMillis, keptUntil, lostBytes, keysBefore, keysAfter, cause);
     }
 }

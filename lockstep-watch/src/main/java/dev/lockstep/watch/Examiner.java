@@ -4,17 +4,17 @@ import dev.lockstep.doctor.Finding;
 import dev.lockstep.doctor.NotChecked;
 import dev.lockstep.doctor.Observation;
 import dev.lockstep.doctor.Report;
+import dev.lockstep.doctor.Severity;
 import dev.lockstep.doctor.Snapshot;
 import dev.lockstep.topology.SentinelView;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
 import java.time.Clock;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.Set;
+import java.util.Optional;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
-import java.util.stream.Collectors;
+import java.util.concurrent.atomic.AtomicLong;
 import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -25,9 +25,11 @@ import org.slf4j.LoggerFactory;
  */
 final class Examiner {
 
+    static final String NOT_EXAMINED = "not-examined";
+
     private static final Logger LOG = LoggerFactory.getLogger(Examiner.class);
 
-    private static final long SHORTEST_INTERVAL = 5_000;
+    private static final long SHORTEST_INTERVAL = 2_000;
     private static final long INTERVAL_PER_SERVER = 300;
     private static final long REST_PER_SERVER = 10;
 
@@ -37,9 +39,15 @@ final class Examiner {
     /** Between the first examinations of two deployments. All at once would delay the polls. */
     private static final long STAGGER = 300;
 
-    /** Settings change seldom, so they are read only at every twelfth interval. */
+    /** Settings change seldom, so they are read only at every twelfth interval, and at most once a minute. */
     private static final int SET_UP_EVERY = 12;
 
+    private static final long SHORTEST_SET_UP_INTERVAL = 60_000;
+
+    /** An examination that is this much overdue hangs or fails. */
+    private static final long OVERDUE = 60_000;
+
+    private final FollowedDeployment followed;
     private final Observation observation;
     private final Executor threads;
     private final Clock clock;
@@ -55,6 +63,13 @@ final class Examiner {
     private volatile boolean examined;
     private volatile long presentAt;
     private volatile long setUpAt;
+
+    /** For how long this process has waited for an examination to succeed. Time in which it was suspended does not count. */
+    private final AtomicLong waited = new AtomicLong();
+
+    private long lastDuty;
+    private long interval = SHORTEST_INTERVAL;
+
     private List<Object> seen = List.of();
 
     /**
@@ -63,15 +78,16 @@ final class Examiner {
      */
     Examiner(
             int place,
-            Observation observation,
+            FollowedDeployment followed,
             HistoryStore.Stored stored,
             Executor threads,
             Clock clock,
             Runnable done) {
-        this.observation = observation;
+        this.followed = followed;
+        this.observation = followed.observation;
         this.present = stored.present();
         this.setUp = stored.setUp();
-        this.issues = together(present, setUp);
+        this.issues = Issue.together(present, setUp);
         this.threads = threads;
         this.clock = clock;
         this.done = done;
@@ -81,10 +97,12 @@ final class Examiner {
     /** @param servers how many this process follows, in all deployments */
     void duty(int servers, long now) {
         Topology topology = observation.watcher().seen();
+        waited.addAndGet(Math.min(Math.abs(now - lastDuty), 2 * Watch.INTERVAL.toMillis()));
+        lastDuty = now;
         if (presentAt == 0 && now < firstAt + (topology.version() == 0 ? PATIENCE_AT_START : 0)) {
             return;
         }
-        long interval = Math.max(SHORTEST_INTERVAL, servers * INTERVAL_PER_SERVER);
+        interval = Math.max(SHORTEST_INTERVAL, servers * INTERVAL_PER_SERVER);
         List<Object> structure = structure();
         long own = topology.shards().stream().flatMap(Shard::nodes).count();
         // Without a primary a topology has no versions, so its changes are unknown.
@@ -93,13 +111,15 @@ final class Examiner {
                 : topology.version() == 0 ? SHORTEST_INTERVAL : interval;
         if (Math.abs(now - presentAt) >= wait && running.compareAndSet(false, true)) {
             seen = structure;
-            threads.execute(() -> examine(Math.abs(now - setUpAt) >= interval * SET_UP_EVERY));
+            boolean withSetUp = Math.abs(now - setUpAt) >= Math.max(SHORTEST_SET_UP_INTERVAL, interval * SET_UP_EVERY);
+            threads.execute(() -> examine(withSetUp));
         }
     }
 
     private List<Object> structure() {
         return List.of(
                 observation.watcher().seen().version(),
+                followed.healthOfPrimaries(),
                 observation.watcher().sentinels().stream()
                         .map(view -> view.reachable() + " " + view.primary() + " " + view.flags())
                         .toList());
@@ -109,16 +129,27 @@ final class Examiner {
         try {
             Snapshot snapshot = observation.settledSnapshot();
             presentNotChecked = snapshot.notChecked();
-            present = Issue.following(present, snapshot.findings(), clock.millis());
-            issues = together(present, setUp);
+            present = Issue.following(
+                    present,
+                    undecided(snapshot.topology(), snapshot.sentinels())
+                            .ofPresent(present, snapshot.findings(), presentNotChecked),
+                    clock.millis());
+            issues = Issue.together(present, setUp);
             examined = true;
+            waited.set(0);
             done.run();
             // The rules about the set-up would take a missing primary for a missing setting.
             if (withSetUp && hasPrimaries()) {
                 Report report = observation.setUpReport();
                 setUpNotChecked = report.notChecked();
-                setUp = Issue.following(setUp, withThoseOfSilent(report.findings()), clock.millis());
-                issues = together(present, setUp);
+                setUp = Issue.following(
+                        setUp,
+                        undecided(
+                                        observation.watcher().seen(),
+                                        observation.watcher().sentinels())
+                                .ofSetUp(setUp, report.findings(), setUpNotChecked),
+                        clock.millis());
+                issues = Issue.together(present, setUp);
                 setUpAt = clock.millis();
             }
         } catch (RuntimeException e) {
@@ -136,28 +167,23 @@ final class Examiner {
                 .anyMatch(shard -> shard.primary() != null && shard.primary().reachable());
     }
 
-    /** The doctor cannot read the settings of a server that does not answer, so this method keeps the earlier findings about it. */
-    private List<Finding> withThoseOfSilent(List<Finding> found) {
-        Set<String> silent = Stream.concat(
-                        observation.watcher().seen().shards().stream()
-                                .flatMap(Shard::nodes)
-                                .filter(node -> !node.reachable())
-                                .map(node -> node.address()),
-                        observation.watcher().sentinels().stream()
-                                .filter(view -> !view.reachable())
-                                .map(SentinelView::address))
-                .map(Object::toString)
-                .collect(Collectors.toSet());
-        List<Finding> all = new ArrayList<>(found);
-        for (Issue old : setUp) {
-            boolean again = found.stream()
-                    .anyMatch(finding ->
-                            finding.code().equals(old.code()) && finding.where().equals(old.where()));
-            if (silent.contains(old.server()) && !again) {
-                all.add(old.finding());
-            }
-        }
-        return all;
+    private Undecided undecided(Topology topology, List<SentinelView> sentinels) {
+        return new Undecided(topology, sentinels, followed.history.data.shards());
+    }
+
+    /** A finding if the examinations fail or hang, since the findings are old then. */
+    Optional<Finding> overdue() {
+        return waited.get() < interval + OVERDUE
+                ? Optional.empty()
+                : Optional.of(new Finding(
+                        NOT_EXAMINED,
+                        Severity.WARN,
+                        "the deployment",
+                        null,
+                        null,
+                        "watch has not been able to examine the deployment for more than a minute",
+                        "Its findings are old, and a new problem raises no alarm",
+                        "Read the log of watch, and check its load. Run lockstep doctor to see the present state"));
     }
 
     boolean isExamined() {
@@ -172,10 +198,6 @@ final class Examiner {
     /** Worst first. */
     List<Issue> issues() {
         return issues;
-    }
-
-    private static List<Issue> together(List<Issue> present, List<Issue> setUp) {
-        return Issue.worstFirst(Stream.concat(present.stream(), setUp.stream()).toList());
     }
 
     HistoryStore.Stored stored(History.Saved history) {

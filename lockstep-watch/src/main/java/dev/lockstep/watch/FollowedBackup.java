@@ -28,7 +28,18 @@ final class FollowedBackup {
         this.folder = backup.folder().toAbsolutePath().toString();
         this.reader = backup.reader();
         this.view = new BackupView(
-                name, folder, Issue.health(Issue.worst(stored)), false, null, null, null, null, null, null, stored);
+                name,
+                folder,
+                Issue.health(Issue.worst(stored)),
+                false,
+                null,
+                null,
+                null,
+                null,
+                null,
+                null,
+                stored,
+                List.of());
     }
 
     BackupView view() {
@@ -64,6 +75,7 @@ final class FollowedBackup {
                 report.bytes(),
                 report.gaps(),
                 report.upload(),
-                issues);
+                issues,
+                List.of());
     }
 }

@@ -63,7 +63,7 @@ final class FollowedCopy {
     }
 
     private CopyView view(boolean reached, List<Issue> issues, @Nullable CopyState state) {
-        return new CopyView(name, url.toString(), Issue.health(Issue.worst(issues)), reached, issues, state);
+        return new CopyView(name, url.toString(), Issue.health(Issue.worst(issues)), reached, issues, List.of(), state);
     }
 
     private CopyState ask() throws IOException {

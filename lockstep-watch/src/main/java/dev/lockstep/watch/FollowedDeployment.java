@@ -1,7 +1,7 @@
 package dev.lockstep.watch;
 
+import dev.lockstep.doctor.Finding;
 import dev.lockstep.doctor.HiddenReplica;
-import dev.lockstep.doctor.NotChecked;
 import dev.lockstep.doctor.Observation;
 import dev.lockstep.doctor.Observatory;
 import dev.lockstep.doctor.Promises;
@@ -32,6 +32,8 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 
 /** One deployment under watch: turns its topologies into history and into its present state. Belongs to the thread of {@link Watch}. */
@@ -54,11 +56,28 @@ final class FollowedDeployment {
     private final Map<NodeAddress, NodeLog> logs = new ConcurrentHashMap<>();
     private final Map<String, PrimaryChanges> changes = new HashMap<>();
     private final Set<String> toldSilent = new HashSet<>();
+    private final FollowedData data;
+    private final ReplicaRules replicas;
 
     private Topology topology = new Topology(0, List.of());
     private List<ShardState> shards = List.of();
 
-    FollowedDeployment(String name, Deployment deployment, History history, Observatory observatory, Clock clock) {
+    /** The history of the primary, if there are no sentinels and no cluster. */
+    private String lastHistory = "";
+
+    /** What only watch finds. The thread that saves reads these two. */
+    private volatile List<Issue> own;
+
+    private volatile List<ReplicaRules.Known> knownReplicas;
+
+    FollowedDeployment(
+            String name,
+            Deployment deployment,
+            HistoryStore.Stored stored,
+            Observatory observatory,
+            Censuses censuses,
+            Duration mostLag,
+            Clock clock) {
         this.name = name;
         this.uri = deployment.toString();
         this.deployment = deployment.toBuilder()
@@ -66,9 +85,13 @@ final class FollowedDeployment {
                 .socketTimeout(deployment.hasSocketTimeout() ? deployment.socketTimeout() : SOCKET_TIMEOUT)
                 .connectTimeout(deployment.hasConnectTimeout() ? deployment.connectTimeout() : CONNECT_TIMEOUT)
                 .build();
-        this.history = history;
+        this.history = new History(stored.history());
+        this.data = new FollowedData(history, censuses);
+        this.replicas = new ReplicaRules(mostLag, stored.replicas(), stored.own());
+        this.own = stored.own();
+        this.knownReplicas = stored.replicas();
         this.clock = clock;
-        this.observation = observatory.observe(this.deployment, this::reported);
+        this.observation = observatory.observe(this.deployment, this::reported, censuses);
     }
 
     /** Runs on the thread of the topology. */
@@ -94,6 +117,7 @@ final class FollowedDeployment {
             return;
         }
         topology = seen;
+        history.meet(seen.shards(), now);
         // Half of the timeout, so that a slow answer before the silence does not make a frozen node look like a dead
         // one.
         long lateAfter = Watch.INTERVAL.toMillis() + deployment.socketTimeout().toMillis() / 2;
@@ -106,11 +130,19 @@ final class FollowedDeployment {
                     .look(shard, now);
             List<NodeState> nodes = shard.nodes()
                     .filter(Node::isAsked)
-                    .map(node -> look(shard, node, now))
+                    .map(node -> {
+                        NodeState state = look(shard, node, now);
+                        replicas.lag(shard.name(), state, lagAtMost(shard, state));
+                        return state;
+                    })
                     .toList();
             shard.nodes().forEach(node -> members.add(node.address().toString()));
             states.add(new ShardState(
-                    shard.name(), shard.slots().stream().map(SlotRange::brief).toList(), nodes));
+                    shard.name(),
+                    shard.label(),
+                    shard.slots().stream().map(SlotRange::brief).toList(),
+                    data.look(shard, now),
+                    nodes));
         }
         shards = List.copyOf(states);
         shards.stream()
@@ -123,6 +155,78 @@ final class FollowedDeployment {
         changes.keySet().retainAll(names);
         toldSilent.retainAll(members);
         logs.keySet().removeIf(address -> !members.contains(address.toString()));
+        data.keep(seen, now);
+        missReplicas(now);
+        if (seen.version() > 0) {
+            replicas.keep(members);
+        }
+    }
+
+    /** Sentinels and a cluster remember a replica that is away. A primary alone does not. */
+    private void missReplicas(long now) {
+        if (observation.watcher().deployment().mode() != Deployment.Mode.STANDALONE
+                || topology.shards().isEmpty()) {
+            return;
+        }
+        Shard shard = topology.shards().get(0);
+        Node primary = shard.primary();
+        ReplicationInfo info = primary == null || !primary.reachable() ? null : primary.info();
+        if (primary == null || info == null) {
+            return;
+        }
+        if (lastHistory.equals(info.parentHistory())
+                && shard.replicas().stream().noneMatch(Node::reachable)) {
+            replicas.forgetAll();
+        }
+        lastHistory = info.position().history();
+        Set<NodeAddress> members = shard.nodes().map(Node::address).collect(Collectors.toSet());
+        boolean listsAll = info.replicas().stream()
+                .allMatch(each -> members.contains(observation.watcher().known(each.address())));
+        if (listsAll) {
+            replicas.members(
+                    shard, address -> members.contains(observation.watcher().known(NodeAddress.parse(address))), now);
+        }
+    }
+
+    /** How far a replica is behind at most; null if that is unknown, as it is for a while after the start of this process. */
+    private @Nullable Long lagAtMost(Shard shard, NodeState state) {
+        Node primary = shard.primary();
+        if (primary == null || state.lagBytes() == null) {
+            return null;
+        }
+        NodeLog answers = log(primary.address());
+        Long reached = answers.lastWithin(answers.offset() - state.lagBytes());
+        return reached == null ? null : (Long) (answers.lastAnswer() - reached);
+    }
+
+    /** Finds what only time shows, and returns it together with what the doctor has found. */
+    List<Issue> issues(Examiner examiner, long now) {
+        List<Finding> found = new ArrayList<>(replicas.findings());
+        history.data.losses().forEach(loss -> found.add(loss.finding(name)));
+        examiner.overdue().ifPresent(found::add);
+        own = Issue.following(Issue.together(examiner.issues(), own), found, now);
+        knownReplicas = replicas.known();
+        return Issue.together(examiner.issues(), own);
+    }
+
+    /** Differs from the value before if the history's file must not wait. */
+    Object news() {
+        return List.of(
+                history.eventChanges(),
+                history.data.news(),
+                knownReplicas.stream()
+                        .filter(ReplicaRules.Known::settled)
+                        .map(ReplicaRules.Known::address)
+                        .toList());
+    }
+
+    HistoryStore.Stored stored(Examiner examiner) {
+        return examiner.stored(history.saved(clock.millis())).with(own, knownReplicas);
+    }
+
+    /** Changes when a primary begins or ends to refuse writes. */
+    List<String> healthOfPrimaries() {
+        return data.health(topology);
     }
 
     private NodeState look(Shard shard, Node node, long now) {
@@ -155,13 +259,14 @@ final class FollowedDeployment {
                 || node.info() == null) {
             return new NodeState(address, state, since, null, null, node.problem());
         }
-        NodeLog own = log(node.address());
+        NodeLog following = log(node.address());
         NodeLog leading = log(primary.address());
-        if (!own.history().equals(leading.history())) {
+        if (!following.history().equals(leading.history())) {
             return new NodeState(address, state, since, null, null, null);
         }
-        long bytes = Math.max(0, leading.offset() - own.offset());
-        return new NodeState(address, state, since, bytes, leading.lagOf(own.offset(), own.lastAnswer()), null);
+        long bytes = Math.max(0, leading.offset() - following.offset());
+        return new NodeState(
+                address, state, since, bytes, leading.lagOf(following.offset(), following.lastAnswer()), null);
     }
 
     /** The primary gives the age of the acknowledgement in whole seconds, so it may be one more. */
@@ -205,7 +310,7 @@ final class FollowedDeployment {
         return shards.stream().mapToInt(shard -> shard.nodes().size()).sum();
     }
 
-    DeploymentState state(List<Issue> issues, List<NotChecked> notChecked, boolean examined) {
+    DeploymentState state(Verdict verdict, Examiner examiner) {
         List<SentinelState> sentinels = observation.watcher().sentinels().stream()
                 .map(view -> new SentinelState(view.address().toString(), view.reachable(), view.problem()))
                 .toList();
@@ -215,12 +320,14 @@ final class FollowedDeployment {
                 name,
                 uri,
                 observation.watcher().deployment().mode().name().toLowerCase(Locale.ROOT),
-                Issue.health(Issue.worst(issues)),
+                verdict.health(),
                 version(),
                 reached,
-                examined,
-                issues,
-                notChecked,
+                examiner.isExamined(),
+                verdict.findings(),
+                verdict.accepted(),
+                Stream.concat(data.notChecked().stream(), examiner.notChecked().stream())
+                        .toList(),
                 topology.unkeptPromises(),
                 limits(),
                 shards,

@@ -1,5 +1,6 @@
 package dev.lockstep.watch;
 
+import dev.lockstep.topology.Shard;
 import dev.lockstep.watch.WatchState.NodeState;
 import dev.lockstep.watch.WatchState.Totals;
 import java.time.Instant;
@@ -12,10 +13,11 @@ import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.Objects;
 import java.util.Set;
 import java.util.stream.Collectors;
 
-/** The past of one deployment: the states of its nodes, its events, and its lag. Bounded by time and by count. Thread-safe. */
+/** The past of one deployment: the states of its nodes, its events, its lag and its data. Bounded by time and by count. Thread-safe. */
 final class History {
 
     static final int MOST_SPANS = 10_000;
@@ -38,10 +40,11 @@ final class History {
     record Lag(long at, long millis) {}
 
     /** What outlasts a restart. */
-    record Saved(List<Span> spans, List<Event> events, Map<Range, List<Lag>> lag) {
-        static final Saved EMPTY = new Saved(List.of(), List.of(), Map.of());
+    record Saved(List<Span> spans, List<Event> events, Map<Range, List<Lag>> lag, DataHistory.Saved data) {
+        static final Saved EMPTY = new Saved(List.of(), List.of(), Map.of(), DataHistory.Saved.EMPTY);
 
         Saved {
+            data = Objects.requireNonNullElse(data, DataHistory.Saved.EMPTY); // older releases wrote none
             spans = List.copyOf(spans);
             events = List.copyOf(events);
             lag = lag.entrySet().stream()
@@ -58,7 +61,8 @@ final class History {
             List<Lane> nodes,
             List<Point> lag,
             long stepMillis,
-            List<Event> events) {
+            List<Event> events,
+            List<Series.Columns> data) {
 
         record Lane(String shard, String address, List<Part> spans) {}
 
@@ -66,6 +70,8 @@ final class History {
 
         record Point(Instant at, long millis) {}
     }
+
+    final DataHistory data;
 
     private final Deque<Span> ended;
     private final Map<String, Span> open = new HashMap<>();
@@ -75,8 +81,14 @@ final class History {
     private long eventChanges;
 
     History(Saved saved) {
+        data = new DataHistory(saved.data);
         ended = new ArrayDeque<>(saved.spans);
         events = new ArrayList<>(saved.events);
+        for (Event event : events) {
+            if (event.outageMillis() != null && !event.kind().equals(Event.ANSWERS)) {
+                outage(event.outageMillis());
+            }
+        }
         for (Range range : Range.values()) {
             lag.put(range, new ArrayDeque<>(saved.lag.getOrDefault(range, List.of())));
         }
@@ -111,6 +123,14 @@ final class History {
         }
     }
 
+    /** Takes the present shards, and moves the past of each to the name that it has now. */
+    synchronized void meet(List<Shard> shards, long now) {
+        Map<String, String> renamed = data.meet(shards, now);
+        if (!renamed.isEmpty()) {
+            events.replaceAll(event -> event.inShard(renamed.getOrDefault(event.shard(), event.shard())));
+        }
+    }
+
     synchronized void lag(long millis, long now) {
         lag.forEach((range, steps) -> {
             long at = now - now % range.step();
@@ -139,7 +159,7 @@ final class History {
     }
 
     synchronized Totals totals() {
-        return totals;
+        return totals.withFullCopies(data.fullCopies());
     }
 
     /** Grows with each new or corrected event. */
@@ -161,7 +181,7 @@ final class History {
     synchronized Saved saved(long now) {
         Map<Range, List<Lag>> steps = new EnumMap<>(Range.class);
         lag.forEach((range, each) -> steps.put(range, List.copyOf(each)));
-        return new Saved(spans(now), events, steps);
+        return new Saved(spans(now), events, steps, data.saved(now));
     }
 
     private List<Span> spans(long now) {
@@ -199,6 +219,7 @@ final class History {
                         .map(step -> new Picture.Point(Instant.ofEpochMilli(step.at), step.millis))
                         .toList(),
                 range.step(),
-                events(SHOWN_EVENTS, from));
+                events(SHOWN_EVENTS, from),
+                data.columns(range, now));
     }
 }

@@ -9,18 +9,20 @@ import static java.nio.file.StandardOpenOption.WRITE;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.ByteBuffer;
+import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Objects;
 import java.util.UUID;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import tools.jackson.core.JacksonException;
+import tools.jackson.core.StreamWriteFeature;
 
 /** The folder with one file for each deployment and copy. A file is replaced whole, so a crash leaves the one before. */
 final class HistoryStore implements AutoCloseable {
@@ -34,8 +36,18 @@ final class HistoryStore implements AutoCloseable {
      *
      * @param present what is wrong now
      * @param setUp what is wrong with how a deployment is set up
+     * @param own what only watch finds, since it takes time to see
+     * @param accepted the identities of those findings that raise no alarm
+     * @param replicas of a primary without sentinels
      */
-    record Stored(int format, History.Saved history, List<Issue> present, List<Issue> setUp) {
+    record Stored(
+            int format,
+            History.Saved history,
+            List<Issue> present,
+            List<Issue> setUp,
+            List<Issue> own,
+            List<List<String>> accepted,
+            List<ReplicaRules.Known> replicas) {
 
         static final Stored EMPTY = of(History.Saved.EMPTY, List.of(), List.of());
 
@@ -43,10 +55,32 @@ final class HistoryStore implements AutoCloseable {
             Json.required(history);
             present = List.copyOf(present);
             setUp = List.copyOf(setUp);
+            // Older releases wrote none of these.
+            own = List.copyOf(Objects.requireNonNullElse(own, List.of()));
+            accepted = List.copyOf(Objects.requireNonNullElse(accepted, List.of()));
+            replicas = List.copyOf(Objects.requireNonNullElse(replicas, List.of()));
         }
 
         static Stored of(History.Saved history, List<Issue> present, List<Issue> setUp) {
-            return new Stored(FORMAT, history, present, setUp);
+            return new Stored(FORMAT, history, present, setUp, List.of(), List.of(), List.of());
+        }
+
+        Stored with(List<Issue> found, List<ReplicaRules.Known> known) {
+            return new Stored(format, history, present, setUp, found, accepted, known);
+        }
+
+        Stored with(Verdict verdict) {
+            List<List<String>> identities = verdict.accepted().stream()
+                    .map(each -> each.finding().identity())
+                    .toList();
+            return new Stored(format, history, present, setUp, own, identities, replicas);
+        }
+
+        /** The findings that the receivers of alarms know of. */
+        List<Issue> told() {
+            return Issue.together(present, setUp, own).stream()
+                    .filter(issue -> !accepted.contains(issue.identity()))
+                    .toList();
         }
     }
 
@@ -124,15 +158,16 @@ final class HistoryStore implements AutoCloseable {
         Path part = folder.resolve("part");
         try {
             try (FileChannel out = FileChannel.open(part, CREATE, WRITE, TRUNCATE_EXISTING)) {
-                ByteBuffer bytes = ByteBuffer.wrap(Json.MAPPER.writeValueAsBytes(stored));
-                while (bytes.hasRemaining()) {
-                    out.write(bytes);
-                }
+                // As a stream, since the file of a large cluster has megabytes.
+                Json.MAPPER
+                        .writer()
+                        .without(StreamWriteFeature.AUTO_CLOSE_TARGET)
+                        .writeValue(Channels.newOutputStream(out), stored);
                 out.force(false);
             }
             Files.move(part, file(name), ATOMIC_MOVE);
             failing = false;
-        } catch (IOException e) {
+        } catch (IOException | JacksonException e) {
             if (!failing) {
                 LOG.warn("Cannot write the history to {} ({}). It is kept in memory meanwhile", folder, e.toString());
             }

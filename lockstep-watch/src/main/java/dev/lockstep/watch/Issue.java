@@ -60,9 +60,22 @@ record Issue(
         return new Issue(code, severity, where, shard, server, seen + "\n" + other.seen, matters, cures, since);
     }
 
+    /** One list of several. Of two issues that are the same one, the first stays. */
+    @SafeVarargs
+    static List<Issue> together(List<Issue>... lists) {
+        Map<List<String>, Issue> all = new LinkedHashMap<>();
+        for (List<Issue> list : lists) {
+            list.forEach(issue -> all.putIfAbsent(issue.identity(), issue));
+        }
+        return worstFirst(List.copyOf(all.values()));
+    }
+
+    /** Lost data comes before all else. */
     static List<Issue> worstFirst(List<Issue> issues) {
         return issues.stream()
-                .sorted(Comparator.comparing(Issue::level).reversed())
+                .sorted(Comparator.comparing(Issue::level)
+                        .thenComparing(Issue::isLoss)
+                        .reversed())
                 .toList();
     }
 
@@ -85,7 +98,16 @@ record Issue(
     }
 
     Finding finding() {
-        return new Finding(code, level(), where, shard, server, seen, matters, cure);
+        return finding(shard);
+    }
+
+    /** The same in a shard that has this name now. */
+    Finding finding(@Nullable String inShard) {
+        return new Finding(code, level(), where, inShard, server, seen, matters, cure);
+    }
+
+    boolean isLoss() {
+        return code.equals(Loss.CODE);
     }
 
     Severity level() {

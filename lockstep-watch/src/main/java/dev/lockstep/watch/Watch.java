@@ -1,5 +1,6 @@
 package dev.lockstep.watch;
 
+import dev.lockstep.doctor.Acceptance;
 import dev.lockstep.doctor.Observatory;
 import dev.lockstep.doctor.Severity;
 import dev.lockstep.topology.Deployment;
@@ -45,11 +46,17 @@ public final class Watch implements AutoCloseable {
     /** The polls fall on whole seconds of the monotonic clock. By this much later their answers are in. */
     private static final long AFTER_THE_POLLS = Duration.ofMillis(150).toNanos();
 
+    /** A census costs several polls, so many servers are asked less often. */
+    private static final long CENSUS_MILLIS_PER_SERVER = 25;
+
+    private static final long LONGEST_CENSUS_MILLIS = 5_000;
+
     private static final long WRITE_POLL_MILLIS = 40;
     private static final long SECONDS_TO_END = 5;
 
     private final Clock clock = Clock.systemUTC();
     private final Severity alarmOn;
+    private final List<Acceptance> acceptances;
     private final HistoryStore store;
     private final Saver saver;
     private final Alarms alarms;
@@ -67,6 +74,7 @@ public final class Watch implements AutoCloseable {
     /** The findings by name, as of the last alarms. */
     private final Map<String, List<Issue>> told = new HashMap<>();
 
+    private volatile Duration censusInterval = INTERVAL;
     private boolean awaitsWrites;
     private boolean willPublish;
 
@@ -75,23 +83,23 @@ public final class Watch implements AutoCloseable {
         settings.names().forEach(name -> stored.put(name, store.load(name)));
         this.store = store;
         this.alarmOn = settings.alarmOn;
+        this.acceptances = List.copyOf(settings.acceptances);
         this.saver = new Saver(store);
         this.alarms = new Alarms(settings.receivers);
-        this.board = new Board(state(clock.millis()), clock, alarms::failed);
+        this.board = new Board(state(List.of(), List.of(), List.of(), clock.millis()), clock, alarms::failed);
         this.server = new WebServer(settings.access, board.routes());
         this.observatory = new Observatory();
         thread.execute(() -> {
-            settings.deployments.forEach(
-                    (name, deployment) -> follow(name, deployment, stored.getOrDefault(name, Stored.EMPTY)));
+            settings.deployments.forEach((name, deployment) ->
+                    follow(name, deployment, stored.getOrDefault(name, Stored.EMPTY), settings.replicaLag));
+            stored.forEach((name, each) -> told.put(name, each.told()));
             settings.copies.forEach((name, url) -> {
                 List<Issue> issues = stored.getOrDefault(name, Stored.EMPTY).present();
                 copies.add(new FollowedCopy(name, url, settings.access.token(), settings.copyLag, issues));
-                told.put(name, issues);
             });
             settings.backups.forEach((name, backup) -> {
                 List<Issue> issues = stored.getOrDefault(name, Stored.EMPTY).present();
                 backups.add(new FollowedBackup(name, backup, issues));
-                told.put(name, issues);
             });
             turn();
         });
@@ -115,23 +123,24 @@ public final class Watch implements AutoCloseable {
         }
     }
 
+    /** The codes of the findings that only watch has. */
+    public static List<String> codes() {
+        return Stream.concat(
+                        Stream.of(Loss.CODE, ReplicaRules.LAGGING, Examiner.NOT_EXAMINED), CopyRules.CODES.stream())
+                .toList();
+    }
+
     /** The address of the page. */
     public URI uri() {
         return server.uri();
     }
 
-    private void follow(String name, Deployment deployment, Stored stored) {
-        FollowedDeployment followed =
-                new FollowedDeployment(name, deployment, new History(stored.history()), observatory, clock);
+    private void follow(String name, Deployment deployment, Stored stored, Duration mostLag) {
+        FollowedDeployment followed = new FollowedDeployment(
+                name, deployment, stored, observatory, new Censuses(clock, () -> censusInterval), mostLag, clock);
         Examiner examiner = new Examiner(
-                deployments.size(),
-                followed.observation,
-                stored,
-                askers,
-                clock,
-                () -> thread.execute(guarded(this::publishSoon)));
+                deployments.size(), followed, stored, askers, clock, () -> thread.execute(guarded(this::publishSoon)));
         deployments.put(followed, examiner);
-        told.put(name, examiner.issues());
         board.add(name, followed.history);
         followed.observation.watcher().addListener((before, after) -> {
             long now = clock.millis();
@@ -145,6 +154,8 @@ public final class Watch implements AutoCloseable {
                 .keySet()
                 .forEach(each -> each.look(each.observation.watcher().seen(), now));
         int servers = servers();
+        censusInterval = Duration.ofMillis(
+                Math.min(LONGEST_CENSUS_MILLIS, Math.max(INTERVAL.toMillis(), servers * CENSUS_MILLIS_PER_SERVER)));
         deployments.values().forEach(examiner -> examiner.duty(servers, now));
         copies.forEach(copy -> copy.duty(askers, clock));
         backups.forEach(backup -> backup.duty(askers, now));
@@ -199,43 +210,44 @@ public final class Watch implements AutoCloseable {
     private void publish() {
         willPublish = false;
         long now = clock.millis();
-        board.show(state(now));
-        deployments.forEach((each, examiner) -> tell(
-                each.name,
-                examiner.issues(),
-                each.history.eventChanges(),
-                () -> examiner.stored(each.history.saved(clock.millis())),
+        List<DeploymentState> states = new ArrayList<>();
+        deployments.forEach((each, examiner) -> states.add(each.state(
+                tell(each.name, each.issues(examiner, now), each.news(), () -> each.stored(examiner), now), examiner)));
+        board.show(state(
+                states,
+                copies.stream()
+                        .map(FollowedCopy::view)
+                        .map(view -> view.with(tell(view.name(), view.findings(), now)))
+                        .toList(),
+                backups.stream()
+                        .map(FollowedBackup::view)
+                        .map(view -> view.with(tell(view.name(), view.findings(), now)))
+                        .toList(),
                 now));
-        copies.stream().map(FollowedCopy::view).forEach(view -> tell(view.name(), view.findings(), now));
-        backups.stream().map(FollowedBackup::view).forEach(view -> tell(view.name(), view.findings(), now));
     }
 
     /** For what has findings, but no history. */
-    private void tell(String name, List<Issue> issues, long now) {
-        tell(name, issues, 0, () -> Stored.of(History.Saved.EMPTY, issues, List.of()), now);
+    private Verdict tell(String name, List<Issue> issues, long now) {
+        return tell(name, issues, 0, () -> Stored.of(History.Saved.EMPTY, issues, List.of()), now);
     }
 
-    private void tell(String name, List<Issue> issues, long events, Supplier<Stored> content, long now) {
-        List<Issue> before = Objects.requireNonNull(told.put(name, issues));
-        if (!issues.equals(before)) {
-            Alarm.between(name, before, issues, alarmOn, now).forEach(alarms::raise);
+    /** Raises the alarms for the issues that count, and has all saved. */
+    private Verdict tell(String name, List<Issue> issues, Object news, Supplier<Stored> content, long now) {
+        Verdict verdict = Verdict.of(name, issues, acceptances, now);
+        List<Issue> before = Objects.requireNonNull(told.put(name, verdict.findings()));
+        if (!verdict.findings().equals(before)) {
+            Alarm.between(name, before, verdict.findings(), alarmOn, now).forEach(alarms::raise);
         }
-        saver.offer(name, List.of(events, issues.stream().map(Issue::identity).toList()), content, now);
+        List<List<String>> identities = issues.stream().map(Issue::identity).toList();
+        saver.offer(
+                name,
+                List.of(news, identities, verdict.accepted().size()),
+                () -> content.get().with(verdict),
+                now);
+        return verdict;
     }
 
-    private WatchState state(long now) {
-        List<DeploymentState> states = new ArrayList<>();
-        deployments.forEach((each, examiner) ->
-                states.add(each.state(examiner.issues(), examiner.notChecked(), examiner.isExamined())));
-        states.sort(worstFirst(DeploymentState::findings));
-        List<CopyView> views = copies.stream()
-                .map(FollowedCopy::view)
-                .sorted(worstFirst(CopyView::findings))
-                .toList();
-        List<BackupView> folders = backups.stream()
-                .map(FollowedBackup::view)
-                .sorted(worstFirst(BackupView::findings))
-                .toList();
+    private WatchState state(List<DeploymentState> states, List<CopyView> views, List<BackupView> folders, long now) {
         int worst = Stream.of(
                         states.stream().map(DeploymentState::findings),
                         views.stream().map(CopyView::findings),
@@ -245,11 +257,22 @@ public final class Watch implements AutoCloseable {
                 .max()
                 .orElse(0);
         String version = Objects.requireNonNullElse(Watch.class.getPackage().getImplementationVersion(), "");
-        return new WatchState(1, version, Instant.ofEpochMilli(now), Issue.health(worst), states, views, folders);
+        return new WatchState(
+                1,
+                version,
+                Instant.ofEpochMilli(now),
+                Issue.health(worst),
+                worstFirst(states, DeploymentState::findings),
+                worstFirst(views, CopyView::findings),
+                worstFirst(folders, BackupView::findings));
     }
 
-    private static <T> Comparator<T> worstFirst(Function<T, List<Issue>> findings) {
-        return Comparator.comparingInt(each -> -Issue.worst(findings.apply(each)));
+    private static <T> List<T> worstFirst(List<T> all, Function<T, List<Issue>> findings) {
+        Comparator<List<Issue>> worse = Comparator.comparingInt(Issue::worst)
+                .thenComparing(issues -> issues.stream().anyMatch(Issue::isLoss));
+        return all.stream()
+                .sorted(Comparator.comparing(findings, worse.reversed()))
+                .toList();
     }
 
     private static Runnable guarded(Runnable task) {

@@ -25,6 +25,13 @@ final class WatchMeters {
     private static final Map<String, String> HELP = Map.ofEntries(
             entry("health", "The worst finding: 0 for none, 1 for a warning, 2 for an error"),
             entry("finding", "1 for each thing that is wrong"),
+            entry("finding.accepted", "1 for each finding that the user has accepted"),
+            entry("not.checked", "How many checks could not be made"),
+            entry("data.losses", "How often a shard has lost data"),
+            entry("keys", "The keys of the shard's primary"),
+            entry("memory.used.bytes", "The memory that the shard's primary uses"),
+            entry("memory.limit.bytes", "The maxmemory of the shard's primary"),
+            entry("writes.per.second", "The changes of keys at the shard's primary"),
             entry("failovers", "Changes of a primary"),
             entry("full.copies", "Full copies that replicas began"),
             entry("last.outage.seconds", "How long the last outage kept writes away"),
@@ -59,7 +66,9 @@ final class WatchMeters {
 
     private void add(DeploymentState deployment) {
         Tags tags = Tags.of("name", deployment.name());
-        add(tags, deployment.findings());
+        add(tags, deployment.findings(), deployment.accepted());
+        gauge("not.checked", tags, deployment.notChecked().size());
+        counter("data.losses", tags, deployment.totals().dataLosses());
         counter("failovers", tags, deployment.totals().failovers());
         counter("full.copies", tags, deployment.totals().fullCopies());
         seconds("last.outage.seconds", tags, deployment.totals().lastOutageMillis());
@@ -69,6 +78,7 @@ final class WatchMeters {
                     "primary.up",
                     ofShard,
                     shard.nodes().stream().anyMatch(node -> node.state().equals(NodeState.PRIMARY)));
+            add(ofShard.and("label", shard.label()), shard.data());
             for (NodeState node : shard.nodes()) {
                 Tags ofNode = ofShard.and("server", node.address());
                 if (!node.state().equals(NodeState.HIDDEN)) {
@@ -86,7 +96,7 @@ final class WatchMeters {
 
     private void add(CopyView copy) {
         Tags tags = Tags.of("name", copy.name());
-        add(tags, copy.findings());
+        add(tags, copy.findings(), copy.accepted());
         flag("sync.up", tags, copy.reached());
         CopyState state = copy.state();
         if (state != null && copy.reached()) {
@@ -101,7 +111,7 @@ final class WatchMeters {
 
     private void add(BackupView backup, Instant now) {
         Tags tags = Tags.of("name", backup.name());
-        add(tags, backup.findings());
+        add(tags, backup.findings(), backup.accepted());
         gauge("backup.size.bytes", tags, backup.bytes());
         BackupReport.Upload upload = backup.upload();
         if (upload != null) {
@@ -119,11 +129,23 @@ final class WatchMeters {
         }
     }
 
-    private void add(Tags tags, List<Issue> issues) {
-        gauge("health", tags, Issue.worst(issues));
-        for (Issue issue : issues) {
-            flag("finding", tags.and("code", issue.code(), "severity", issue.severity(), "where", issue.where()), true);
+    private void add(Tags tags, WatchState.@Nullable Data data) {
+        if (data != null) {
+            gauge("keys", tags, data.keys());
+            gauge("memory.used.bytes", tags, data.usedBytes());
+            gauge("memory.limit.bytes", tags, Objects.equals(data.maxBytes(), 0L) ? null : data.maxBytes());
+            gauge("writes.per.second", tags, data.writesPerSecond());
         }
+    }
+
+    private void add(Tags tags, List<Issue> issues, List<WatchState.Accepted> accepted) {
+        gauge("health", tags, Issue.worst(issues));
+        issues.forEach(issue -> flag("finding", of(tags, issue), true));
+        accepted.forEach(each -> flag("finding.accepted", of(tags, each.finding()), true));
+    }
+
+    private static Tags of(Tags tags, Issue issue) {
+        return tags.and("code", issue.code(), "severity", issue.severity(), "where", issue.where());
     }
 
     private void counter(String name, Tags tags, long count) {

@@ -1,5 +1,6 @@
 package dev.lockstep.watch;
 
+import dev.lockstep.doctor.Acceptance;
 import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.doctor.Severity;
 import dev.lockstep.topology.Deployment;
@@ -31,6 +32,8 @@ public final class WatchSettings {
     final Map<String, URI> copies = new LinkedHashMap<>();
     final Map<String, Backup> backups = new LinkedHashMap<>();
     final List<AlarmReceiver> receivers = new ArrayList<>();
+    final List<Acceptance> acceptances = new ArrayList<>();
+    Duration replicaLag = Duration.ofSeconds(10);
     Severity alarmOn = Severity.WARN;
     Duration copyLag = Duration.ofSeconds(10);
 
@@ -47,10 +50,7 @@ public final class WatchSettings {
 
     /** Follows a deployment. Without a name it has that of its Sentinel group, or else its first address. */
     public WatchSettings deployment(@Nullable String name, Deployment deployment) {
-        String usual = deployment.primaryName() != null
-                ? deployment.primaryName()
-                : deployment.seeds().get(0).toString();
-        deployments.put(free(name == null ? usual : name), deployment);
+        deployments.put(free(name == null ? Acceptance.nameOf(deployment) : name), deployment);
         return this;
     }
 
@@ -92,6 +92,19 @@ public final class WatchSettings {
     /** From which lag on a copy counts as behind. */
     public WatchSettings copyLag(Duration lag) {
         copyLag = lag;
+        return this;
+    }
+
+    /** From which lag on a replica counts as lagging. */
+    public WatchSettings replicaLag(Duration lag) {
+        replicaLag = lag;
+        return this;
+    }
+
+    /** Shows these findings as accepted, and raises no alarm for them. Name the deployment, the copy or the backup first. */
+    public WatchSettings accept(Acceptance acceptance) {
+        acceptance.requireAmong(names());
+        acceptances.add(acceptance);
         return this;
     }
 

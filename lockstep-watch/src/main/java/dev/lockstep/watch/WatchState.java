@@ -28,6 +28,7 @@ record WatchState(
             boolean reached,
             boolean examined,
             List<Issue> findings,
+            List<Accepted> accepted,
             List<NotChecked> notChecked,
             Map<Promise, String> unkeptPromises,
             List<String> limits,
@@ -37,7 +38,22 @@ record WatchState(
             Totals totals) {}
 
     /** One shard, with its primary first. */
-    record ShardState(String name, List<String> slots, List<NodeState> nodes) {}
+    record ShardState(
+            String name,
+            String label,
+            List<String> slots,
+            @Nullable Data data,
+            List<NodeState> nodes) {}
+
+    /** What a primary holds and does. A limit of 0 is none. */
+    record Data(
+            @Nullable Long keys,
+            @Nullable Long usedBytes,
+            @Nullable Long maxBytes,
+            @Nullable Long writesPerSecond) {}
+
+    /** A finding that the user lives with. */
+    record Accepted(Issue finding, @Nullable Instant until) {}
 
     /** One data node. */
     record NodeState(
@@ -64,22 +80,32 @@ record WatchState(
      * What happened in a deployment since this process started.
      *
      * @param failovers changes of a primary, planned ones too, as the client counts them
-     * @param lastOutageMillis null if there was no outage
+     * @param lastOutageMillis also of an earlier run; null if there was no outage
      */
-    record Totals(long failovers, long fullCopies, @Nullable Long lastOutageMillis) {
+    record Totals(
+            long failovers,
+            long fullCopies,
+            long dataLosses,
+            @Nullable Long lastOutageMillis) {
 
-        static final Totals NONE = new Totals(0, 0, null);
+        static final Totals NONE = new Totals(0, 0, 0, null);
 
         Totals and(Event event) {
             boolean changed = event.former() != null;
             return new Totals(
                     failovers + (changed ? 1 : 0),
                     fullCopies + (event.kind().equals(Event.FULL_COPY) ? 1 : 0),
+                    dataLosses + (event.kind().equals(Loss.CODE) ? 1 : 0),
                     lastOutageMillis);
         }
 
         Totals withOutage(long millis) {
-            return new Totals(failovers, fullCopies, Math.max(0, millis));
+            return new Totals(failovers, fullCopies, dataLosses, Math.max(0, millis));
+        }
+
+        /** A short full copy falls between two polls of its replica, but its primary counts it. */
+        Totals withFullCopies(long counted) {
+            return new Totals(failovers, Math.max(fullCopies, counted), dataLosses, lastOutageMillis);
         }
     }
 
@@ -94,7 +120,13 @@ record WatchState(
             String health,
             boolean reached,
             List<Issue> findings,
-            @Nullable CopyState state) {}
+            List<Accepted> accepted,
+            @Nullable CopyState state) {
+
+        CopyView with(Verdict verdict) {
+            return new CopyView(name, url, verdict.health(), reached, verdict.findings(), verdict.accepted(), state);
+        }
+    }
 
     /** One backup, with the facts of its last {@link BackupReport}. */
     record BackupView(
@@ -108,5 +140,23 @@ record WatchState(
             @Nullable Long bytes,
             @Nullable Integer gaps,
             BackupReport.@Nullable Upload upload,
-            List<Issue> findings) {}
+            List<Issue> findings,
+            List<Accepted> accepted) {
+
+        BackupView with(Verdict verdict) {
+            return new BackupView(
+                    name,
+                    folder,
+                    verdict.health(),
+                    examined,
+                    deployment,
+                    oldest,
+                    latest,
+                    bytes,
+                    gaps,
+                    upload,
+                    verdict.findings(),
+                    verdict.accepted());
+        }
+    }
 }

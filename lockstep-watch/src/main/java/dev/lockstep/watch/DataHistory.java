@@ -1,0 +1,164 @@
+package dev.lockstep.watch;
+
+import dev.lockstep.topology.Shard;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.Comparator;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import java.util.Optional;
+import java.util.Set;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+
+/** The data of one deployment's shards, and what they have lost within a day. Thread-safe. */
+final class DataHistory {
+
+    /** A shard that is flushed all day must not fill the page. */
+    static final int MOST_LOSSES_OF_A_SHARD = 5;
+
+    /** A flush of a cluster reaches its shards one after the other, and each is asked at another moment. */
+    private static final Duration ONE_EVENT = Duration.ofSeconds(10);
+
+    /** What outlasts a restart. */
+    record Saved(Map<String, ShardData.Saved> shards, List<Loss> losses) {
+
+        static final Saved EMPTY = new Saved(Map.of(), List.of());
+
+        Saved {
+            shards = Map.copyOf(shards);
+            losses = List.copyOf(losses);
+        }
+    }
+
+    private final Map<String, ShardData> shards = new TreeMap<>();
+    private final List<Loss> losses;
+
+    /** The shards of an earlier run that were not found again yet. */
+    private final Set<String> unclaimed;
+
+    /** For each shard the census that made the file be written last. */
+    private final Map<String, Census> noted = new HashMap<>();
+
+    private long news;
+
+    DataHistory(Saved saved) {
+        saved.shards.forEach((name, shard) -> shards.put(name, new ShardData(shard)));
+        unclaimed = new HashSet<>(shards.keySet());
+        losses = new ArrayList<>(saved.losses);
+    }
+
+    /** Takes the present shards. Returns the names that some of them had in an earlier run, each with its new one. */
+    synchronized Map<String, String> meet(List<Shard> present, long now) {
+        Map<String, String> renamed = new HashMap<>();
+        present.forEach(shard -> unclaimed.remove(shard.name()));
+        for (Shard shard : present) {
+            if (!shards.containsKey(shard.name())) {
+                Optional<String> former = unclaimed.stream()
+                        .filter(name -> of(name).shares(shard) > 0)
+                        .max(Comparator.comparingInt(name -> of(name).shares(shard)));
+                former.ifPresent(name -> renamed.put(name, shard.name()));
+                former.ifPresent(unclaimed::remove);
+                shards.put(
+                        shard.name(), former.map(shards::remove).orElseGet(() -> new ShardData(ShardData.Saved.EMPTY)));
+            }
+        }
+        if (!renamed.isEmpty()) {
+            losses.replaceAll(loss -> loss.with(loss.at(), renamed.getOrDefault(loss.shard(), loss.shard())));
+        }
+        losses.removeIf(loss -> loss.at().plus(Loss.TOLD_FOR).toEpochMilli() <= now);
+        return renamed;
+    }
+
+    private ShardData of(String shard) {
+        return Objects.requireNonNull(shards.get(shard));
+    }
+
+    /** Takes an answer of the shard's primary. Returns what was lost since the one before, or null. */
+    synchronized @Nullable Loss take(Census census, Shard shard) {
+        Loss found = of(shard.name()).take(census, shard);
+        Census saved = noted.get(shard.name());
+        // After a crash of watch, a loss is measured from the file.
+        if (saved == null
+                || found != null
+                || !census.isSameProcess(saved)
+                || census.keys() > 2 * Math.max(0, saved.keys())) {
+            noted.put(shard.name(), census);
+            news++;
+        }
+        return found == null ? null : add(found);
+    }
+
+    private Loss add(Loss found) {
+        List<Loss> own = losses.stream()
+                .filter(loss -> loss.shard().equals(found.shard()))
+                .toList();
+        Instant at = losses.stream()
+                .map(Loss::at)
+                .filter(moment -> Duration.between(moment, found.at()).abs().compareTo(ONE_EVENT) <= 0)
+                .filter(moment -> own.stream().noneMatch(loss -> loss.at().equals(moment)))
+                .findFirst()
+                .orElse(found.at());
+        if (own.size() >= MOST_LOSSES_OF_A_SHARD) {
+            losses.remove(Collections.min(
+                    own, Comparator.comparingLong(loss -> loss.keysBefore() - loss.keysAfter() + loss.writes())));
+        }
+        Loss loss = found.with(at, found.shard());
+        losses.add(0, loss);
+        return loss;
+    }
+
+    /** See {@link ShardData#show}. */
+    synchronized WatchState.@Nullable Data show(Shard shard, long freshSince, long now) {
+        return of(shard.name()).show(shard, freshSince, now);
+    }
+
+    synchronized @Nullable Census last(Shard shard) {
+        return of(shard.name()).last();
+    }
+
+    /** Newest first. */
+    synchronized List<Loss> losses() {
+        return List.copyOf(losses);
+    }
+
+    synchronized long fullCopies() {
+        return shards.values().stream().mapToLong(ShardData::fullCopies).sum();
+    }
+
+    /** How many shards there are, or were when any server answered last. */
+    synchronized long shards() {
+        long latest =
+                shards.values().stream().mapToLong(ShardData::seenAt).max().orElse(0);
+        return shards.values().stream()
+                .filter(shard -> shard.seenAt() == latest)
+                .count();
+    }
+
+    /** Grows whenever the file should not wait. */
+    synchronized long news() {
+        return news;
+    }
+
+    synchronized List<Series.Columns> columns(Range range, long now) {
+        return shards.entrySet().stream()
+                .map(shard -> shard.getValue().columns(shard.getKey(), range, now))
+                .filter(columns -> columns.at().length > 0)
+                .toList();
+    }
+
+    synchronized Saved saved(long now) {
+        Map<String, ShardData.Saved> saved = new HashMap<>();
+        shards.forEach((name, shard) -> {
+            if (now - shard.seenAt() < Range.WEEK.millis) {
+                saved.put(name, shard.saved());
+            }
+        });
+        return new Saved(saved, losses);
+    }
+}

@@ -1,0 +1,67 @@
+package dev.lockstep.watch;
+
+import dev.lockstep.doctor.Finding;
+import dev.lockstep.doctor.Severity;
+import dev.lockstep.topology.RedisCli;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Locale;
+
+/**
+ * Data that a shard has lost.
+ *
+ * @param at names the event. Shards that lose their data together have the same
+ * @param label the shard's name for people, as it was then
+ * @param writes at least so many writes are lost; 0 if only the keys tell
+ */
+record Loss(
+        Instant at,
+        String shard,
+        String label,
+        String server,
+        String cause,
+        long keysBefore,
+        long keysAfter,
+        long writes,
+        Instant keptUntil) {
+
+    static final String CODE = "data-lost";
+    static final Duration TOLD_FOR = Duration.ofDays(1);
+
+    static final String FLUSH = "flush";
+    static final String RESTART = "restart";
+    static final String FAILOVER = "failover";
+    static final String UNSEEN = "unseen";
+
+    Loss {
+        Json.required(at, shard, label, server, cause, keptUntil);
+    }
+
+    Loss with(Instant moment, String name) {
+        return new Loss(moment, name, label, server, cause, keysBefore, keysAfter, writes, keptUntil);
+    }
+
+    /** @param name of the deployment */
+    Finding finding(String name) {
+        String keys = String.format(Locale.ROOT, "%,d keys became %,d", keysBefore, keysAfter);
+        String lost =
+                writes == 0 ? keys : String.format(Locale.ROOT, "at least %,d writes are lost, and %s", writes, keys);
+        String how = switch (cause) {
+            case FLUSH -> "primary " + server + " was flushed";
+            case RESTART -> "primary " + server + " came back from a restart without its latest data";
+            case FAILOVER -> "primary " + server + " took over without the latest data";
+            default -> "primary " + server + " lost its data while watch was not running";
+        };
+        return new Finding(
+                CODE,
+                Severity.ERROR,
+                label + ", " + at,
+                shard,
+                server,
+                lost + ": " + how,
+                "Its replicas follow it, so they lose the same. Applications miss that data, or read older values",
+                "If you have a backup, restore " + keptUntil + " or an earlier moment (docs/restore.md).\n"
+                        + "This finding stays for a day. To end it sooner, start watch with --accept "
+                        + RedisCli.quoted(name + "=" + CODE + " at " + at));
+    }
+}

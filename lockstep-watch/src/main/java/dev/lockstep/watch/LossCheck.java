@@ -1,0 +1,201 @@
+package dev.lockstep.watch;
+
+import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.SlotRange;
+import java.time.Instant;
+import java.util.ArrayDeque;
+import java.util.Deque;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Compares each census of a shard's primary with the one before, and finds lost data.
+ *
+ * <p>Fewer keys alone are no loss, since applications delete keys, and keys expire. A loss needs a cause as well: a flush, or a primary
+ * that does not go on where the last one stood.
+ */
+final class LossCheck {
+
+    private static final int MOST_WRITINGS = 64;
+    private static final int MOST_FALLS = 5;
+
+    /** So many keys or writes count however large the shard is. */
+    private static final long MANY = 1_000;
+
+    /** Fewer keys than this come and go at any time. */
+    private static final long FEW = 100;
+
+    /** Less of the replication stream may be only the pings of the primary and the greetings of the sentinels. */
+    private static final long MORE_THAN_PINGS = 4_096;
+
+    /** A replica that is in step lacks the last milliseconds. One that lacked a write until the next census was far behind. */
+    private static final long FAR_BEHIND_MILLIS = 700;
+
+    /** The writes between two censuses, and the part of the replication stream that has them. */
+    private record Writing(long from, long fromOffset, long until, long untilOffset, long writes) {
+
+        /** How many of them a server lacks that has the stream up to this offset. */
+        long beyond(long cut) {
+            if (cut <= fromOffset) {
+                return cut < untilOffset ? writes : 0;
+            }
+            return untilOffset - cut < MORE_THAN_PINGS ? 0 : writes * (untilOffset - cut) / (untilOffset - fromOffset);
+        }
+    }
+
+    /** How many keys went between two censuses, and how many of them lapsed in a millisecond. */
+    private record Fall(long keys, double lapses) {}
+
+    private final Deque<Writing> writings = new ArrayDeque<>();
+    private final Deque<Fall> falls = new ArrayDeque<>();
+
+    private @Nullable Census last;
+    private int slots;
+    /** Whether the last census is from before this process started. */
+    private boolean stored;
+
+    /** @param slots how many the shard had at the stored census */
+    LossCheck(@Nullable Census stored, int slots) {
+        this.last = stored;
+        this.slots = slots;
+        this.stored = true;
+    }
+
+    /** Takes a census that has counted the keys. Returns what was lost since the last one, or null. */
+    @Nullable
+    Loss next(Census now, Shard shard) {
+        Census before = last;
+        int owned = shard.slots().stream().mapToInt(SlotRange::size).sum();
+        // Keys that have left with their slots are not lost.
+        double stayed = owned >= slots ? 1 : (double) owned / slots;
+        Loss loss = before == null ? null : lost(before, now, stayed, shard);
+        if (before == null || !goesOn(before, now) || loss != null) {
+            writings.clear();
+            falls.clear();
+        } else if (!stored) {
+            remember(before, now);
+        }
+        last = now;
+        slots = owned;
+        stored = false;
+        return loss;
+    }
+
+    private static boolean goesOn(Census before, Census now) {
+        return now.isSameProcess(before) && now.history().equals(before.history());
+    }
+
+    private void remember(Census before, Census now) {
+        if (now.changes() > before.changes()) {
+            writings.add(new Writing(
+                    before.at(), before.offset(), now.at(), now.offset(), now.changes() - before.changes()));
+        }
+        falls.add(new Fall(
+                before.keys() - now.keys(),
+                (double) (now.lapsed() - before.lapsed()) / Math.max(1, now.at() - before.at())));
+        if (writings.size() > MOST_WRITINGS) {
+            writings.removeFirst();
+        }
+        if (falls.size() > MOST_FALLS) {
+            falls.removeFirst();
+        }
+    }
+
+    private @Nullable Loss lost(Census before, Census now, double stayed, Shard shard) {
+        boolean sameProcess = now.isSameProcess(before);
+        boolean restarted =
+                !sameProcess && now.uptimeSeconds() >= 0 && now.uptimeSeconds() <= (now.at() - before.at()) / 1_000 + 1;
+        long expected = Math.round(before.keys() * stayed) - mayHaveLapsed(before, now, sameProcess, restarted);
+        // Applications may have filled it again. A full copy also sets this figure, but then the history has a parent.
+        long after = restarted && now.loaded() >= 0 && now.cut() < 0 ? Math.min(now.loaded(), now.keys()) : now.keys();
+        boolean continues = !before.history().isEmpty() && before.history().equals(now.parent());
+        List<Writing> unkept = continues
+                ? writings.stream().filter(each -> each.beyond(now.cut()) > 0).toList()
+                : List.of();
+        long writes = unkept.stream().mapToLong(each -> each.beyond(now.cut())).sum();
+        if (writes < MANY && (unkept.isEmpty() || before.at() - unkept.get(0).until() < FAR_BEHIND_MILLIS)) {
+            writes = 0;
+        }
+
+        String cause = stored ? Loss.UNSEEN : restarted ? Loss.RESTART : Loss.FAILOVER;
+        boolean isLost;
+        if (sameProcess && isFlushed(before, now, expected)) {
+            cause = Loss.FLUSH;
+            isLost = true;
+        } else if (goesOn(before, now)) {
+            isLost = false;
+        } else if (continues
+                && now.cut() >= before.offset()) { // it had all of that census, so only a late flush is left
+            isLost = expected >= FEW && after < expected / 10;
+        } else if (stored) { // applications may have deleted much in the meantime
+            isLost = after < expected / 2.0;
+        } else {
+            isLost = writes > 0 || isTooFew(after, expected);
+        }
+        long kept = unkept.isEmpty() ? before.at() : unkept.get(0).from();
+        return isLost
+                ? new Loss(
+                        second(now.at()),
+                        shard.name(),
+                        shard.label(),
+                        now.server(),
+                        cause,
+                        before.keys(),
+                        after,
+                        writes,
+                        second(kept))
+                : null;
+    }
+
+    private static Instant second(long millis) {
+        return Instant.ofEpochSecond(millis / 1_000);
+    }
+
+    /** FLUSHDB may have hit a database without keys. A server that does not count its commands shows a flush only by its keys. */
+    private boolean isFlushed(Census before, Census now, long expected) {
+        if (now.flushAlls() < 0) {
+            return !stored && expected >= FEW && now.keys() <= expected / 100;
+        }
+        Map<Integer, Long> had = Objects.requireNonNull(before.databases());
+        Map<Integer, Long> has = Objects.requireNonNull(now.databases());
+        // A flush counts each key as a change. That shows it also if the applications have written all keys again.
+        long changes = stored ? 0 : now.changes() - before.changes();
+        boolean emptied = had.entrySet().stream()
+                .anyMatch(database -> has.getOrDefault(database.getKey(), 0L) < database.getValue() * 0.9
+                        || changes >= 2 * database.getValue() + 2 * usualWrites(before));
+        return before.keys() > 0
+                && (hasGrown(before.flushAlls(), now.flushAlls())
+                        || (emptied && hasGrown(before.flushDbs(), now.flushDbs())));
+    }
+
+    private long usualWrites(Census before) {
+        return writings.isEmpty() || writings.getLast().until() != before.at()
+                ? 0
+                : writings.getLast().writes();
+    }
+
+    /** {@code CONFIG RESETSTAT} sets a counter back to 0. */
+    private static boolean hasGrown(long before, long now) {
+        return now > 0 && now != before;
+    }
+
+    /** How many keys may have expired or been evicted. A new primary has not counted all of these. */
+    private long mayHaveLapsed(Census before, Census now, boolean sameProcess, boolean restarted) {
+        long counted = sameProcess ? now.lapsed() - before.lapsed() : restarted ? now.lapsed() : 0;
+        double time = Math.max(0, now.at() - before.at());
+        double byRate = time * falls.stream().mapToDouble(Fall::lapses).max().orElse(0);
+        double byTtl =
+                before.meanTtl() > 0 ? before.expiring() * time / before.meanTtl() : stored ? before.expiring() : 0;
+        return Math.max(counted, Math.min(before.expiring(), Math.round(2 * Math.max(byRate, byTtl))));
+    }
+
+    /** Whether more keys are missing than the applications may have deleted since the last census. */
+    private boolean isTooFew(long keys, long expected) {
+        long usual = falls.stream().mapToLong(Fall::keys).max().orElse(0);
+        long missing = expected - keys;
+        return missing > Math.max(0, Math.min(2 * usual, Math.max(FEW, expected / 2)))
+                && (missing >= MANY || missing * 100 >= expected);
+    }
+}

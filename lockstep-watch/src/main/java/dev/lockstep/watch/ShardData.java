@@ -1,0 +1,122 @@
+package dev.lockstep.watch;
+
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.SlotRange;
+import java.util.BitSet;
+import java.util.EnumMap;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/** The data of one shard: its present figures, their past, and the last census that a loss would be measured from. Not thread-safe. */
+final class ShardData {
+
+    /** What outlasts a restart. The slots find the shard again, since a cluster's shard has another name at each start. */
+    record Saved(
+            List<SlotRange> slots, long seenAt, @Nullable Census counted, Map<String, Series.Saved> series) {
+
+        static final Saved EMPTY = new Saved(List.of(), 0, null, Map.of());
+
+        Saved {
+            slots = List.copyOf(slots);
+            series = Map.copyOf(series);
+        }
+    }
+
+    private final Map<Range, Series> series = new EnumMap<>(Range.class);
+    private final LossCheck check;
+    private List<SlotRange> slots;
+    private long seenAt;
+
+    /** The last census that has the keys. */
+    private @Nullable Census counted;
+
+    /** The last census of this run. */
+    private @Nullable Census last;
+
+    private @Nullable Long writesPerSecond;
+    private long fullCopies;
+
+    ShardData(Saved saved) {
+        slots = saved.slots;
+        seenAt = saved.seenAt;
+        counted = saved.counted == null || saved.counted.keys() < 0 ? null : saved.counted;
+        check = new LossCheck(counted, slots.stream().mapToInt(SlotRange::size).sum());
+        for (Range range : Range.values()) {
+            series.put(range, new Series(range, saved.series.get(range.word)));
+        }
+    }
+
+    /** Takes an answer of the shard's primary. Returns what was lost since the one before, or null. */
+    @Nullable
+    Loss take(Census census, Shard shard) {
+        Census before = last;
+        last = census;
+        if (before == null || !census.isSameProcess(before)) {
+            writesPerSecond = null;
+        } else {
+            fullCopies += Math.max(0, census.fullCopies() - before.fullCopies());
+            // A save sets the count back, and the rate before stands for that interval.
+            if (before.changes() >= 0 && census.changes() >= before.changes() && census.at() > before.at()) {
+                writesPerSecond = Math.round(1e3 * (census.changes() - before.changes()) / (census.at() - before.at()));
+            }
+        }
+        if (census.keys() < 0) {
+            return null;
+        }
+        counted = census;
+        return check.next(census, shard);
+    }
+
+    /** The present figures, which also become part of the past; null if no primary has given them since {@code freshSince}. */
+    WatchState.@Nullable Data show(Shard shard, long freshSince, long now) {
+        slots = shard.slots();
+        seenAt = now;
+        Node primary = shard.primary();
+        if (last == null || last.at() < freshSince || primary == null || !primary.reachable()) {
+            return null;
+        }
+        WatchState.Data data = new WatchState.Data(
+                known(last.keys()), known(last.usedBytes()), known(last.maxBytes()), writesPerSecond);
+        series.values().forEach(each -> each.add(data, now));
+        return data;
+    }
+
+    private static @Nullable Long known(long figure) {
+        return figure < 0 ? null : figure;
+    }
+
+    @Nullable
+    Census last() {
+        return last;
+    }
+
+    /** How many full copies its primaries have begun in this run. */
+    long fullCopies() {
+        return fullCopies;
+    }
+
+    long seenAt() {
+        return seenAt;
+    }
+
+    /** How many slots it had in common with this shard. */
+    int shares(Shard shard) {
+        BitSet common = SlotRange.toSet(slots);
+        common.and(SlotRange.toSet(shard.slots()));
+        return common.cardinality();
+    }
+
+    Series.Columns columns(String name, Range range, long now) {
+        return Objects.requireNonNull(series.get(range)).columns(name, now);
+    }
+
+    Saved saved() {
+        Map<String, Series.Saved> steps = new HashMap<>();
+        series.forEach((range, each) -> steps.put(range.word, each.saved()));
+        return new Saved(slots, seenAt, counted, steps);
+    }
+}

@@ -1,0 +1,116 @@
+package dev.lockstep.watch;
+
+import dev.lockstep.doctor.Finding;
+import dev.lockstep.doctor.NotChecked;
+import dev.lockstep.doctor.Severity;
+import dev.lockstep.topology.SentinelView;
+import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.Topology;
+import java.util.HashMap;
+import java.util.HashSet;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.stream.Stream;
+
+/** Keeps the findings that an examination could not check again. To resolve one of them would claim what nobody has seen. */
+final class Undecided {
+
+    private static final String NO_PRIMARY = "no-primary";
+
+    /** These say that a server is silent, so its silence decides them. */
+    private static final Set<String> OF_SILENCE = Set.of(ReplicaRules.DOWN, "sentinel-down");
+
+    private final Topology topology;
+    private final long knownShards;
+    private final Set<String> silent = new HashSet<>();
+    private final Set<String> answering = new HashSet<>();
+    private final Map<String, Shard> shards = new HashMap<>();
+
+    /** @param knownShards how many shards the deployment had when a server last answered */
+    Undecided(Topology topology, List<SentinelView> sentinels, long knownShards) {
+        this.topology = topology;
+        this.knownShards = knownShards;
+        sentinels.forEach(view ->
+                (view.reachable() ? answering : silent).add(view.address().toString()));
+        for (Shard shard : topology.shards()) {
+            shard.nodes().forEach(node -> shards.put(node.address().toString(), shard));
+            shard.nodes()
+                    .forEach(node -> (node.reachable() ? answering : silent)
+                            .add(node.address().toString()));
+        }
+    }
+
+    /** What was found about the set-up, and what could not be checked again. */
+    List<Finding> ofSetUp(List<Issue> before, List<Finding> found, List<NotChecked> notChecked) {
+        return with(found, before.stream().filter(old -> silent.contains(old.server()) || isAmong(old, notChecked)));
+    }
+
+    /**
+     * The same for the present. A watch that has just started does not know which of the silent servers was the primary, and would name
+     * a running outage anew.
+     */
+    List<Finding> ofPresent(List<Issue> before, List<Finding> found, List<NotChecked> notChecked) {
+        List<Issue> kept = before.stream()
+                .filter(old -> isUndecided(old)
+                        || (!old.code().equals(NO_PRIMARY)
+                                && !OF_SILENCE.contains(old.code())
+                                && isAmong(old, notChecked)))
+                .toList();
+        List<Issue> outages =
+                kept.stream().filter(old -> old.code().equals(NO_PRIMARY)).toList();
+        return with(found.stream().filter(finding -> !isTold(finding, outages)).toList(), kept.stream());
+    }
+
+    private boolean isUndecided(Issue old) {
+        if (topology.version() == 0) { // no primary has answered since the start
+            return old.server() == null
+                    ? !old.code().equals(NO_PRIMARY) || old.shard() != null
+                    : !answering.contains(old.server());
+        }
+        if (!silent.contains(old.server()) || OF_SILENCE.contains(old.code())) {
+            return false;
+        }
+        // An error is about what applications meet, so it ends once another primary serves them.
+        Shard shard = shards.get(old.server());
+        return old.level() != Severity.ERROR
+                || shard == null
+                || shard.primary() == null
+                || !shard.primary().reachable();
+    }
+
+    private boolean isTold(Finding finding, List<Issue> outages) {
+        if (outages.stream()
+                .anyMatch(
+                        old -> old.code().equals(finding.code()) && old.where().equals(finding.where()))) {
+            return false;
+        }
+        return switch (finding.code()) {
+            case ReplicaRules.DOWN ->
+                outages.stream().anyMatch(old -> finding.where().equals(old.server()));
+            case NO_PRIMARY ->
+                finding.shard() == null
+                        ? topology.version() == 0 && outages.size() >= Math.max(1, knownShards)
+                        : outages.stream()
+                                .map(old -> shards.get(old.server()))
+                                .anyMatch(shard -> shard != null && shard.name().equals(finding.shard()));
+            default -> false;
+        };
+    }
+
+    private static boolean isAmong(Issue old, List<NotChecked> notChecked) {
+        return notChecked.stream()
+                .anyMatch(rule -> rule.code().equals(old.code()) && rule.where().equals(old.where()));
+    }
+
+    private List<Finding> with(List<Finding> found, Stream<Issue> kept) {
+        Stream<Finding> more = kept.filter(old -> found.stream()
+                        .noneMatch(finding -> finding.code().equals(old.code())
+                                && finding.where().equals(old.where())))
+                .map(old -> old.finding(
+                        shards.containsKey(old.server())
+                                ? shards.get(old.server()).name()
+                                : old.shard()));
+        return Stream.concat(found.stream(), more).toList();
+    }
+}

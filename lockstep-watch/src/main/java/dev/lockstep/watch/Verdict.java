@@ -1,0 +1,26 @@
+package dev.lockstep.watch;
+
+import dev.lockstep.doctor.Acceptance;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+
+/** The issues of a deployment, a copy or a backup: those that count, and those that the user has accepted. */
+record Verdict(List<Issue> findings, List<WatchState.Accepted> accepted) {
+
+    static Verdict of(String name, List<Issue> issues, List<Acceptance> acceptances, long now) {
+        List<Issue> findings = new ArrayList<>();
+        List<WatchState.Accepted> accepted = new ArrayList<>();
+        for (Issue issue : issues) {
+            Acceptance.of(acceptances, name, issue.finding(), Instant.ofEpochMilli(now))
+                    .ifPresentOrElse(
+                            each -> accepted.add(new WatchState.Accepted(issue, each.until())),
+                            () -> findings.add(issue));
+        }
+        return new Verdict(findings, accepted);
+    }
+
+    String health() {
+        return Issue.health(Issue.worst(findings));
+    }
+}

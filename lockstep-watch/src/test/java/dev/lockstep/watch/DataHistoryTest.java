@@ -1,0 +1,83 @@
+package dev.lockstep.watch;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.SlotRange;
+import java.util.List;
+import java.util.Map;
+import org.junit.jupiter.api.Test;
+
+class DataHistoryTest {
+
+    private static final long NOW = 1_800_000_000_000L;
+
+    private static Shard shard(String name, int first, int last) {
+        Node primary = new Node(new NodeAddress("10.0.0.1", first + 1), "id", null, true, null, null, true);
+        return new Shard(name, List.of(new SlotRange(first, last)), 0, primary, List.of());
+    }
+
+    private static Loss answer(DataHistory history, Shard shard, long keys, long flushes, long now) {
+        String info = "run_id:id\r\nused_memory:2048\r\nmaxmemory:0\r\ncmdstat_flushall:calls=" + flushes
+                + "\r\n# Keyspace\r\ndb0:keys=" + keys;
+        history.meet(List.of(shard), now);
+        Loss loss = history.take(Census.of("a:1", info, now), shard);
+        history.show(shard, now, now);
+        return loss;
+    }
+
+    @Test
+    void aShardKeepsItsPastUnderAnotherNameAndItsLossForADay() {
+        DataHistory history = new DataHistory(DataHistory.Saved.EMPTY);
+        answer(history, shard("0123abcd", 0, 99), 50, 0, NOW);
+        answer(history, shard("0123abcd", 0, 99), 0, 1, NOW + 3_000);
+
+        history = new DataHistory(
+                Json.MAPPER.readValue(Json.MAPPER.writeValueAsString(history.saved(NOW)), DataHistory.Saved.class));
+        List<Shard> present = List.of(shard("99990000", 100, 199), shard("4567ef01", 0, 90));
+
+        assertThat(history.meet(present, NOW + 4_000)).isEqualTo(Map.of("0123abcd", "4567ef01"));
+        Series.Columns columns = history.columns(Range.MINUTES, NOW + 4_000).get(0);
+        assertThat(columns.shard()).isEqualTo("4567ef01");
+        assertThat(columns.at()).containsExactly(NOW, NOW + 3_000);
+        assertThat(columns.keys()).containsExactly(50, 0);
+        assertThat(columns.usedBytes()).containsExactly(2_048, 2_048);
+        assertThat(history.columns(Range.MINUTES, NOW + 400_000)).isEmpty();
+        assertThat(history.losses().get(0).finding("shop").where()).isEqualTo("slots 0-99, 2027-01-15T08:00:03Z");
+        history.meet(present, NOW + Loss.TOLD_FOR.toMillis());
+        assertThat(history.losses()).extracting(Loss::shard).containsExactly("4567ef01");
+        history.meet(present, NOW + Loss.TOLD_FOR.toMillis() + 3_000);
+        assertThat(history.losses()).isEmpty();
+    }
+
+    @Test
+    void theFlushOfAClusterIsOneEventAndTheLargestLossesStay() {
+        DataHistory history = new DataHistory(DataHistory.Saved.EMPTY);
+        Shard one = shard("one", 0, 99);
+        Shard other = shard("other", 100, 199);
+        answer(history, one, 9_000, 0, NOW);
+        answer(history, other, 50, 0, NOW);
+
+        assertThat(answer(history, one, 1, 1, NOW + 1_000).at())
+                .isEqualTo(answer(history, other, 0, 1, NOW + 4_000).at());
+        for (int flush = 2; flush < 50; flush++) {
+            answer(history, one, 1, flush, NOW + flush * 1_000);
+        }
+        assertThat(history.losses())
+                .hasSize(DataHistory.MOST_LOSSES_OF_A_SHARD + 1)
+                .anyMatch(loss -> loss.keysBefore() == 9_000);
+    }
+
+    @Test
+    void aClockThatIsSetBackShowsNoFuture() {
+        DataHistory history = new DataHistory(DataHistory.Saved.EMPTY);
+        Shard shard = shard("one", 0, 99);
+        answer(history, shard, 1, 0, NOW);
+        answer(history, shard, 2, 0, NOW + 9_000);
+        answer(history, shard, 3, 0, NOW + 2_000);
+
+        assertThat(history.columns(Range.MINUTES, NOW + 9_000).get(0).keys()).containsExactly(1, 3);
+    }
+}
