@@ -116,16 +116,24 @@ final class Interview {
         Place where = new Place(shard.name(), address, address);
         // An inner address may belong to a stranger in this network.
         boolean hidden = HiddenReplica.of(watcher.deployment(), shard, node).isPresent();
-        return node.reachable() || (patient && !hidden)
-                ? asker.server(where, node, questions)
-                : CompletableFuture.completedFuture(asker.silent(where, node, NOT_REACHED));
+        Supplier<Server> silent = () -> asker.silent(where, node, NOT_REACHED);
+        if (patient && !hidden) {
+            return asker.server(where, node, questions);
+        }
+        return node.reachable()
+                ? Silence.unless(watcher, node.address(), asker.server(where, node, questions), silent)
+                : CompletableFuture.completedFuture(silent.get());
     }
 
     private CompletableFuture<Sentinel> sentinel(SentinelView view, Set<Question> questions, boolean patient) {
         Place where = new Place(null, view.address().toString(), "sentinel " + view.address());
-        return view.reachable() || patient
-                ? asker.sentinel(where, view, questions)
-                : CompletableFuture.completedFuture(asker.silent(where, view, NOT_REACHED));
+        Supplier<Sentinel> silent = () -> asker.silent(where, view, NOT_REACHED);
+        if (patient) {
+            return asker.sentinel(where, view, questions);
+        }
+        return view.reachable()
+                ? Silence.unless(watcher, view.address(), asker.sentinel(where, view, questions), silent)
+                : CompletableFuture.completedFuture(silent.get());
     }
 
     /** The primary's address according to the URI, or to most sentinels that answer. Null if none is named. */

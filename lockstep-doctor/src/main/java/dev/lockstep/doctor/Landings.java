@@ -197,8 +197,13 @@ final class Landings {
     private String dial(NodeAddress address) {
         return onNewConnection(
                 address,
-                connection -> connection
-                        .query(server -> AdminConnection.retried(() -> AdminConnection.text(server, "INFO")), why -> "")
+                connection -> Silence.unless(
+                                watcher,
+                                address,
+                                connection.query(
+                                        server -> AdminConnection.retried(() -> AdminConnection.text(server, "INFO")),
+                                        why -> ""),
+                                () -> "")
                         .join());
     }
 
@@ -212,7 +217,9 @@ final class Landings {
             return ask.apply(connection);
         } finally {
             // The next connection may need the server's last free place.
-            connection.close().completeOnTimeout(null, 1, TimeUnit.SECONDS).join();
+            Silence.unless(watcher, address, connection.close().thenApply(closed -> true), () -> false)
+                    .completeOnTimeout(false, 1, TimeUnit.SECONDS)
+                    .join();
         }
     }
 }

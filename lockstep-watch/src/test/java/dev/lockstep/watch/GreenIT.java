@@ -168,4 +168,24 @@ class GreenIT {
                     .contains("writes-refused");
         }
     }
+
+    /** An examination asks every two seconds, so it often meets a server in the moment in which that freezes. */
+    @Test
+    void aPrimaryThatFreezesWhileItIsExaminedIsFoundWithoutItsTimeout() {
+        try (LocalDeployment servers = LocalRedis.standalone().start();
+                Watching watch = new Watching(
+                        folder,
+                        all -> all.deployment(
+                                "shop",
+                                Deployment.parse(servers.uri()).toBuilder()
+                                        .connectTimeout(Duration.ofMinutes(1))
+                                        .socketTimeout(Duration.ofSeconds(3))
+                                        .build()))) {
+            watch.untilDeployment(DeploymentState::examined);
+
+            servers.primary().pause();
+
+            until(watch, "no-primary", 1);
+        }
+    }
 }
