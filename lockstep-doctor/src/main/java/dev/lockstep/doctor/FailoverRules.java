@@ -112,9 +112,8 @@ final class FailoverRules {
                 Server first = shard.replicas().get(0);
                 notes.error(
                         shard.where(),
-                        cluster
-                                ? "every replica has cluster-replica-no-failover yes"
-                                : "every replica has replica-priority 0",
+                        "no replica of " + shard.where() + " may take over: each has "
+                                + (cluster ? "cluster-replica-no-failover yes" : "replica-priority 0"),
                         "When its primary dies, no replica takes over",
                         cluster
                                 ? first.set("cluster-replica-no-failover", "no")
@@ -129,7 +128,7 @@ final class FailoverRules {
                         server.info().is("role", "slave") && server.settings().is("replica-read-only", "no"))
                 .forEach(replica -> notes.warn(
                         replica.where(),
-                        "replica-read-only is no",
+                        "replica " + replica.where() + " takes writes: replica-read-only is no",
                         "A client that writes to it by mistake gets OK. No other server has that write,"
                                 + " and the next full copy removes it",
                         replica.set("replica-read-only", "yes")));
@@ -143,7 +142,8 @@ final class FailoverRules {
                 .filter(server -> !server.unknown().isEmpty())
                 .forEach(server -> notes.warn(
                         server.where(),
-                        "it does not know " + String.join(", ", new TreeSet<>(server.unknown())) + " by name",
+                        server.where() + " does not know " + String.join(", ", new TreeSet<>(server.unknown()))
+                                + " by name",
                         "Sentinels use it in a failover, which fails unless each of them was told the other name",
                         "For each sentinel: sentinel rename-command GROUP COMMAND OTHER_NAME in its file; or take"
                                 + " rename-command out of the server's and use ACL rules"));
@@ -165,7 +165,7 @@ final class FailoverRules {
             if (hosts.size() == 1 && shard.all().count() > 1) {
                 notes.warn(
                         shard.where(),
-                        "all its servers are on " + hosts.get(0),
+                        "all servers of " + shard.where() + " are on one machine, " + hosts.get(0),
                         "When that machine dies, all copies of its data die together",
                         "Move a replica to another machine");
             }

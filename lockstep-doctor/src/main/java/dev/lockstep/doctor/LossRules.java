@@ -9,6 +9,7 @@ import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Set;
 import java.util.regex.Matcher;
@@ -51,7 +52,8 @@ final class LossRules {
             for (ReplicationInfo.AttachedReplica replica : primary.attached()) {
                 long behind = Math.max(0, offset - replica.offset());
                 long lag = Math.max(0, replica.lagSeconds());
-                replicas.add(replica.address() + " lacks " + Server.bytes(behind) + ", heard of " + lag + " s ago");
+                replicas.add("replica " + replica.address() + " lacks " + Server.bytes(behind) + ", heard of " + lag
+                        + " s ago");
                 least = Math.min(least, behind);
                 soonest = Math.min(soonest, lag);
             }
@@ -79,7 +81,7 @@ final class LossRules {
                     || !primary.attached().isEmpty()) {
                 continue;
             }
-            String seen = "no replica of it is online";
+            String seen = "primary " + primary.where() + " has no replica online";
             String matters = "When it dies, no replica takes over, and what its disk does not hold is gone";
             String line = facts.deployment().mode() == Deployment.Mode.CLUSTER
                     ? facts.cli().cluster("add-node NEW_HOST:6379 " + primary.address() + " --cluster-slave")
@@ -150,8 +152,9 @@ final class LossRules {
                     String supervisor = primary.info().text("process_supervised");
                     boolean restarted = primary.info().is("process_id", "1")
                             || !(supervisor.isEmpty() || supervisor.equals("no") || supervisor.equals("unknown"));
-                    String seen = "it keeps nothing on disk (save \"\", appendonly no)"
-                            + (restarted ? ", and something restarts it by itself" : "");
+                    String seen = "primary " + primary.where() + " keeps nothing on disk"
+                            + (restarted ? ", and something restarts it by itself" : "")
+                            + ": save is empty, and appendonly is no";
                     String matters = "If it is restarted before a replica has taken over, it comes back empty, and its"
                             + " replicas empty themselves after it";
                     String cure = "Start each server through guard.sh (docs/guard.md), or turn persistence on.\n"
@@ -171,7 +174,7 @@ final class LossRules {
                         !primary.attached().isEmpty() && primary.settings().number("min-replicas-to-write", 0) == 0)
                 .forEach(primary -> notes.note(
                         primary.where(),
-                        "min-replicas-to-write is 0",
+                        "primary " + primary.where() + " takes writes without any replica: min-replicas-to-write is 0",
                         "If it is cut off from its replicas, it still acknowledges writes, and all of"
                                 + " them are lost when it is replaced",
                         new Cure()
@@ -190,8 +193,9 @@ final class LossRules {
                 notes.add(
                         matters ? Severity.WARN : Severity.NOTE,
                         primary.where(),
-                        "repl-backlog-size is " + Server.bytes(backlog) + ", and it writes "
-                                + Server.bytes(primary.written()) + " a second",
+                        "primary " + primary.where() + " has too small a backlog: repl-backlog-size is "
+                                + Server.bytes(backlog) + ", and it writes " + Server.bytes(primary.written())
+                                + " a second",
                         "A replica that was away for " + backlog / Math.max(1, primary.written())
                                 + " s has to copy everything, and cannot take over meanwhile",
                         moreBacklog(primary, backlog, 2 * ABSENCE_SECONDS * primary.written()));
@@ -223,8 +227,10 @@ final class LossRules {
             if (bytes > 0 && bytes / ABSENCE_SECONDS < primary.written()) {
                 notes.warn(
                         primary.where(),
-                        "client-output-buffer-limit gives replicas " + Server.bytes(bytes) + ", and it writes "
-                                + Server.bytes(primary.written()) + " a second",
+                        "primary " + primary.where()
+                                + " has too small a buffer for replicas: client-output-buffer-limit gives them "
+                                + Server.bytes(bytes) + ", and it writes " + Server.bytes(primary.written())
+                                + " a second",
                         "A replica that copies everything for longer than " + bytes / Math.max(1, primary.written())
                                 + " s is disconnected, and starts again endlessly",
                         primary.set(
@@ -234,17 +240,29 @@ final class LossRules {
         });
     }
 
+    /** A replica measures its own timeout against the pings of its primary, and any server of the shard may become that. */
     private static void replicationTimeoutShort(ObservedFacts facts, Notes notes) {
-        facts.servers().forEach(server -> {
-            long timeout = server.settings().number("repl-timeout", Long.MAX_VALUE);
-            long ping = server.settings().number("repl-ping-replica-period", 0);
-            if (timeout <= ping) {
-                notes.error(
-                        server.where(),
-                        "repl-timeout is " + timeout + " s, and replicas are pinged every " + ping + " s",
-                        "Whenever nothing is written for that long, replicas time out and have to reconnect",
-                        server.set("repl-timeout", String.valueOf(Math.max(60, 3 * ping))));
-            }
-        });
+        for (ShardServers shard : facts.shards()) {
+            shard.all()
+                    .max(Comparator.comparingLong(LossRules::pingSeconds))
+                    .ifPresent(slowest -> shard.all().forEach(server -> timeoutShort(server, slowest, notes)));
+        }
+    }
+
+    private static long pingSeconds(Server server) {
+        return server.settings().number("repl-ping-replica-period", 0);
+    }
+
+    private static void timeoutShort(Server server, Server slowest, Notes notes) {
+        long timeout = server.settings().number("repl-timeout", Long.MAX_VALUE);
+        long ping = pingSeconds(slowest);
+        if (timeout <= ping) {
+            notes.error(
+                    server.where(),
+                    server.where() + " has too short a repl-timeout: " + timeout + " s, while " + slowest.where()
+                            + " pings its replicas every " + ping + " s",
+                    "Whenever nothing is written for that long, replicas time out and have to reconnect",
+                    server.set("repl-timeout", String.valueOf(Math.max(60, 3 * ping))));
+        }
     }
 }

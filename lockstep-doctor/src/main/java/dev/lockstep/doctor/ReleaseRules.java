@@ -38,7 +38,8 @@ final class ReleaseRules {
         Release theirs = release(other);
         notes.warn(
                 server.where(),
-                "it runs " + own + ", and " + other.where() + " runs " + theirs,
+                server.where() + " cannot follow " + other.where() + ": it runs " + own + ", and that one runs "
+                        + theirs,
                 "It cannot read what that server sends, and stays without data while that one is the primary",
                 own.product().equals(theirs.product())
                         ? "Update replicas first, the primary last, and this one now"
@@ -70,9 +71,8 @@ final class ReleaseRules {
                             .max(Comparator.naturalOrder())
                             .orElse(Severity.NOTE),
                     where.size() == 1 ? where.iterator().next() : Place.DEPLOYMENT,
-                    where.stream().map(Place::name).collect(Collectors.joining(", "))
-                            + (where.size() == 1 ? " runs " : " run ")
-                            + release,
+                    release + " has known bugs, and runs on "
+                            + where.stream().map(Place::name).collect(Collectors.joining(", ")),
                     its.stream().map(KnownBug::what).collect(Collectors.joining(". ")),
                     "Update to " + fixedIn + " or later: replicas first, the primary last");
         });

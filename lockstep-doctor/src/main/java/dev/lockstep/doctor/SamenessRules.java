@@ -43,7 +43,8 @@ final class SamenessRules {
                     .filter(next -> logins.refusals().containsKey(next.address()))
                     .forEach(next -> notes.error(
                             next.where(),
-                            String.join("; ", logins.refusals().getOrDefault(next.address(), List.of())),
+                            "not all servers can log in at " + next.where() + ": "
+                                    + String.join("; ", logins.refusals().getOrDefault(next.address(), List.of())),
                             "While it is the primary, these cannot connect to it, and hold old data for good",
                             cure));
         }
@@ -94,7 +95,8 @@ final class SamenessRules {
             if (!out.isEmpty()) {
                 notes.error(
                         replica.where(),
-                        "it lacks a user or a password of " + primary.where() + ": " + String.join(", ", out),
+                        "replica " + replica.where() + " lacks a user or a password of " + primary.where() + ": "
+                                + String.join(", ", out),
                         "Servers do not replicate users. When it becomes the primary, applications with that login are locked out",
                         copyUsers(out, primary, replica));
             }
@@ -102,8 +104,8 @@ final class SamenessRules {
             if (!other.isEmpty()) {
                 notes.warn(
                         replica.where(),
-                        "it gives a user other permissions than " + primary.where() + " does: "
-                                + String.join(", ", other),
+                        "replica " + replica.where() + " gives a user other permissions than " + primary.where()
+                                + " does: " + String.join(", ", other),
                         "When it becomes the primary, it may refuse calls that work now (NOPERM)",
                         copyUsers(other, primary, replica));
             }
@@ -125,7 +127,8 @@ final class SamenessRules {
             if (!missing.isEmpty()) {
                 notes.warn(
                         replica.where(),
-                        "it lacks modules of " + primary.where() + ": " + String.join(", ", missing),
+                        "replica " + replica.where() + " lacks modules of " + primary.where() + ": "
+                                + String.join(", ", missing),
                         "It cannot copy their keys, and does not know their commands when it becomes the primary",
                         "Install them on its machine, give it the loadmodule lines of the primary, and restart it");
             }
@@ -149,13 +152,15 @@ final class SamenessRules {
                 if (code == null) {
                     notes.warn(
                             primary.where(),
-                            "it lacks the function library " + name + " of " + holder.where(),
+                            "primary " + primary.where() + " lacks the function library " + name + " of "
+                                    + holder.where(),
                             matters,
                             copy);
                 } else if (!code.equals(holder.libraries().get(name))) {
                     notes.warn(
                             primary.where(),
-                            "its function library " + name + " has other code than that of " + holder.where(),
+                            "primary " + primary.where() + " has other code in the function library " + name + " than "
+                                    + holder.where(),
                             matters,
                             new Cure()
                                     .choice(
@@ -174,8 +179,8 @@ final class SamenessRules {
                     .filter(server -> TargetSettings.limit(server) < most)
                     .forEach(server -> notes.warn(
                             server.where(),
-                            "its maxmemory is " + server.settings().text("maxmemory") + " bytes, less than others of "
-                                    + shard.name() + " have",
+                            server.where() + " may use less memory than other servers of " + shard.where()
+                                    + ": its maxmemory is " + server.settings().text("maxmemory") + " bytes",
                             "When it becomes the primary, it evicts keys or refuses writes that fitted before",
                             new TargetSettings(shard).moreMemory()));
         }
@@ -201,7 +206,7 @@ final class SamenessRules {
             if (!differing.isEmpty()) {
                 notes.warn(
                         shard.where(),
-                        "its servers differ in " + String.join(", ", differing),
+                        "the servers of " + shard.where() + " differ in " + String.join(", ", differing),
                         "After a failover the application meets other rules than before",
                         cure.toString());
             }

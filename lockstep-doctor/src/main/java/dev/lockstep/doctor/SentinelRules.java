@@ -151,7 +151,8 @@ final class SentinelRules {
                 String grant = "ACL SETUSER " + RedisCli.quoted(user) + " '+sentinel|is-master-down-by-addr'";
                 notes.error(
                         sentinel.where(),
-                        "its user " + user + ", which the other sentinels log in with, may not ask it for a vote",
+                        sentinel.where() + " never votes: its user " + user
+                                + ", which the other sentinels log in with, may not ask it for a vote",
                         "It counts as a voter and never votes. With too few votes no failover begins",
                         facts.cli().atSentinel(sentinel.address(), grant) + " && "
                                 + facts.cli().atSentinel(sentinel.address(), "SENTINEL FLUSHCONFIG")
@@ -169,7 +170,7 @@ final class SentinelRules {
         if (!lines.isEmpty()) {
             notes.note(
                     Place.SENTINELS,
-                    "whether they can write their configuration files is not known",
+                    "it is not known whether the sentinels can write their configuration files",
                     "One that cannot names an old primary after its restart, or does not start",
                     "This has each one write its file, over any edits by hand. It answers with an error if it cannot (Redis"
                             + " 6.2 only logs that):\n" + lines);
@@ -181,7 +182,7 @@ final class SentinelRules {
         if (number > 0 && number < ENOUGH) {
             notes.warn(
                     Place.SENTINELS,
-                    "there " + (number == 1 ? "is 1 sentinel" : "are 2 sentinels"),
+                    "there " + (number == 1 ? "is only 1 sentinel" : "are only 2 sentinels"),
                     "When one machine dies, no majority is left to agree on a failover",
                     "Have three or more, each on a machine of its own");
         }
@@ -198,7 +199,7 @@ final class SentinelRules {
                 String usual = target(facts, name);
                 notes.warn(
                         Place.SENTINELS,
-                        "they differ in " + name + ": " + String.join(" and ", different),
+                        "the sentinels differ in " + name + ": " + String.join(" and ", different),
                         "Whether and when a failover begins depends on which sentinel notices first",
                         facts.sentinels().stream()
                                 .filter(sentinel -> !sentinel.group().is(name, usual))
@@ -222,7 +223,8 @@ final class SentinelRules {
     private static void downAfter(ObservedFacts facts, Notes notes) {
         for (Sentinel sentinel : facts.sentinels()) {
             long millis = sentinel.group().number(DOWN_AFTER, USUAL_MILLIS);
-            String seen = "down-after-milliseconds is " + millis;
+            String seen = sentinel.where() + " takes a primary for dead too " + (millis > LONG_MILLIS ? "late" : "soon")
+                    + ": down-after-milliseconds is " + millis;
             String cure = sentinel.set(DOWN_AFTER, target(facts, DOWN_AFTER));
             if (millis > LONG_MILLIS) {
                 notes.warn(
@@ -247,7 +249,7 @@ final class SentinelRules {
                 .filter(sentinel -> sentinel.info().is("sentinel_tilt", "1"))
                 .forEach(sentinel -> notes.warn(
                         sentinel.where(),
-                        "it is in TILT: its clock jumped, or it stood still",
+                        sentinel.where() + " is in TILT: its clock jumped, or it stood still",
                         "It takes no part in a failover until it has been quiet for 30 s",
                         "Look for a machine that is suspended or overloaded, or whose clock is set in steps"));
     }
@@ -259,8 +261,9 @@ final class SentinelRules {
                         && new NodeAddress(sentinel.group().text("ip"), 1).isLoopback())
                 .forEach(sentinel -> notes.error(
                         sentinel.where(),
-                        "it names " + sentinel.group().text("ip") + ":"
-                                + sentinel.group().text("port") + " as the primary",
+                        sentinel.where() + " names a loopback address as the primary: "
+                                + sentinel.group().text("ip") + ":"
+                                + sentinel.group().text("port"),
                         "That address leads every other machine to itself: no application there finds the primary",
                         "In its file: sentinel monitor " + sentinel.group().text("name")
                                 + " ADDRESS_THAT_ALL_REACH PORT QUORUM"));

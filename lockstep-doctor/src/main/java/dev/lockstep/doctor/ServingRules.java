@@ -150,8 +150,8 @@ final class ServingRules {
             if (check.isNearlyFull() && check.used() <= check.most()) {
                 notes.warn(
                         primary.where(),
-                        "it uses " + Server.bytes(check.used()) + " of " + Server.bytes(check.most())
-                                + ", and evicts nothing",
+                        "primary " + primary.where() + " is nearly out of memory: it uses " + Server.bytes(check.used())
+                                + " of " + Server.bytes(check.most()) + ", and evicts nothing",
                         "Soon it refuses every write that needs memory (OOM)",
                         check.moreMemory());
             }
@@ -166,7 +166,8 @@ final class ServingRules {
                         Keyspace.of(primary.info().values()).stream().anyMatch(database -> database.expires() == 0))
                 .forEach(primary -> notes.warn(
                         primary.where(),
-                        "maxmemory-policy is " + primary.settings().text("maxmemory-policy")
+                        "primary " + primary.where() + " can evict nothing: maxmemory-policy is "
+                                + primary.settings().text("maxmemory-policy")
                                 + ", and no key of a database has a time to live",
                         "It can evict none of them: once its memory is full, it refuses writes (OOM)",
                         new Cure()
@@ -182,7 +183,7 @@ final class ServingRules {
             if (now >= most / 10 * 9) {
                 notes.warn(
                         server.where(),
-                        now + " of " + most + " connections are in use",
+                        server.where() + " is nearly out of connections: " + now + " of " + most + " are in use",
                         "Soon it takes no more: neither applications, nor replicas, nor sentinels",
                         "Find the clients that open so many (client list), or:\n"
                                 + server.set("maxclients", String.valueOf(2 * most)));
@@ -197,7 +198,7 @@ final class ServingRules {
                         && server.answers().refused().values().stream().anyMatch(OutageCures::isFull))
                 .forEach(server -> notes.error(
                         server.where(),
-                        "It refuses further connections: max number of clients reached",
+                        server.where() + " refuses further connections: max number of clients reached",
                         "Neither applications, nor replicas, nor sentinels can open a new connection",
                         OutageCures.withoutFreeConnection(server)));
     }
@@ -217,7 +218,7 @@ final class ServingRules {
                 .filter(server -> facts.tried().spread().contains(server.address()))
                 .forEach(server -> notes.note(
                         server.where(),
-                        "new connections to this address reach several servers",
+                        "new connections to " + server.address() + " reach several servers",
                         "Lockstep dials until it has the primary. Other clients may write to a replica (READONLY),"
                                 + " and a line of redis-cli may change another server than it is meant for",
                         "Give other clients, and the doctor, an address that leads only to the primary"));
@@ -229,7 +230,7 @@ final class ServingRules {
                         && !server.address().isLoopback())
                 .forEach(server -> notes.error(
                         server.where(),
-                        "it serves clients that have not logged in, and protected-mode is no",
+                        server.where() + " serves clients that have not logged in, and protected-mode is no",
                         "Any client that reaches its port can read, change and delete everything",
                         "Give all servers the same requirepass and masterauth, and bind them to an inner network"));
     }
@@ -246,7 +247,7 @@ final class ServingRules {
         if (apart >= APART_MILLIS) {
             notes.warn(
                     last.where(),
-                    "its clock is " + apart + " ms ahead of that of " + first.where(),
+                    "the clock of " + last.where() + " is " + apart + " ms ahead of that of " + first.where(),
                     "Each server expires keys by its own clock, so after a failover they expire this"
                             + " much earlier or later",
                     "Let chrony or ntpd set the clocks of all machines");

@@ -26,14 +26,14 @@ final class TlsRules {
             if (life.hasEnded()) {
                 notes.error(
                         where,
-                        "its certificate has ended",
+                        "the certificate of " + where + " has ended",
                         "Applications, replicas and sentinels that verify it cannot connect",
                         cure);
             } else if (life.endsSoon()) {
                 long days = life.left().toDays();
                 notes.warn(
                         where,
-                        "its certificate ends in "
+                        "the certificate of " + where + " ends in "
                                 + (days > 0 ? days + " days" : life.left().toHours() + " hours"),
                         "From then on, applications, replicas and sentinels that verify it cannot connect",
                         cure);
@@ -65,7 +65,7 @@ final class TlsRules {
             if (!clear.isEmpty() && shard.all().count() > 1) {
                 notes.warn(
                         shard.where(),
-                        setting + " is no on "
+                        "the servers of " + shard.where() + " replicate in clear text: " + setting + " is no on "
                                 + clear.stream()
                                         .map(server -> server.address().toString())
                                         .collect(Collectors.joining(", ")),

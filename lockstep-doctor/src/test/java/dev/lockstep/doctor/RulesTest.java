@@ -102,6 +102,16 @@ class RulesTest {
     }
 
     @Test
+    void a_replica_waits_for_the_pings_of_its_primary() {
+        Given given = Given.group().primary(info(), settings("repl-ping-replica-period", "30"));
+        assertThat(given.replica(info(), settings("repl-timeout", "31")).found())
+                .isEmpty();
+        assertThat(given.replica(info(), settings("repl-timeout", "11")).found())
+                .extracting(Finding::code, Finding::where)
+                .containsExactly(tuple("replication-timeout-short", "10.0.0.3:6379"));
+    }
+
+    @Test
     void clocks_that_are_apart() {
         assertThat(Given.group()
                         .primary(info(), settings())
@@ -225,7 +235,8 @@ class RulesTest {
                 .primary(info("redis_version", "7.0.9"), settings())
                 .replica(info("redis_version", "7.0.9"), settings());
         assertThat(given.findings()).containsExactly("WARN known-bug");
-        assertThat(given.found().get(0).seen()).isEqualTo("10.0.0.1:6379, 10.0.0.2:6379 run Redis 7.0.9");
+        assertThat(given.found().get(0).seen())
+                .isEqualTo("Redis 7.0.9 has known bugs, and runs on 10.0.0.1:6379, 10.0.0.2:6379");
         assertThat(given.found().get(0).cure()).startsWith("Update to Redis 7.0.10 or later");
     }
 
