@@ -7,6 +7,7 @@ import static dev.lockstep.doctor.Question.STATE;
 import dev.lockstep.doctor.Rule.Notes;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
+import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.SlotRange;
 import java.util.BitSet;
 import java.util.List;
@@ -44,8 +45,14 @@ final class ClusterRules {
         return facts.servers()
                 .filter(server -> allAnswer)
                 .findFirst()
-                .map(server -> "This asks before it gives a slot without an owner to a node:\n"
-                        + facts.cli().cluster("fix " + server.address()))
+                .map(server -> new Cure()
+                        .choice(
+                                "If no resharding is under way: this moves keys, and asks before it gives a slot without an owner to a node",
+                                facts.cli()
+                                        .cluster("fix "
+                                                + RedisCli.quoted(
+                                                        server.address().toString())))
+                        .toString())
                 .orElse(
                         "Start the nodes that do not answer, or have the others forget them (CLUSTER FORGET). Then ask again");
     }
@@ -108,7 +115,7 @@ final class ClusterRules {
         if (isCluster(facts) && owners < MAJORITY_NEEDS) {
             notes.warn(
                     Place.CLUSTER,
-                    owners + " primaries own slots",
+                    "the cluster has too few primaries: " + owners + " own slots",
                     "A failover needs the votes of a majority of them: when one dies, none is left to agree",
                     "Have three or more: add-node of redis-cli --cluster, then rebalance");
         }
@@ -123,7 +130,8 @@ final class ClusterRules {
             if (millis < SHORT_MILLIS || millis > LONG_MILLIS) {
                 notes.warn(
                         node.where(),
-                        "cluster-node-timeout is " + millis + " ms",
+                        node.where() + " takes a node for dead too " + (millis < SHORT_MILLIS ? "soon" : "late")
+                                + ": cluster-node-timeout is " + millis + " ms",
                         millis < SHORT_MILLIS
                                 ? "A slow command looks like a dead node and causes a needless failover,"
                                         + " which may lose writes"

@@ -12,7 +12,8 @@ import org.jspecify.annotations.Nullable;
  * @param seen what the servers said
  * @param matters what is lost or old because of it, and when
  * @param cure how to fix it. Each {@code redis-cli} command has a line of its own, uses the URI's user and TLS settings, and takes
- *     the password from {@code REDISCLI_AUTH}. A command that loses data begins with {@code #}
+ *     the password from {@code REDISCLI_AUTH}. A command that risks data or changes a limit begins with {@code #}, and
+ *     runs without it
  */
 public record Finding(
         String code,
