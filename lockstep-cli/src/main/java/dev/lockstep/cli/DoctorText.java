@@ -13,6 +13,7 @@ import dev.lockstep.doctor.Promises;
 import dev.lockstep.doctor.Report;
 import dev.lockstep.doctor.Severity;
 import dev.lockstep.topology.Promise;
+import dev.lockstep.topology.ShellText;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -22,7 +23,7 @@ import org.jline.utils.AttributedString;
 import org.jline.utils.AttributedStringBuilder;
 import org.jline.utils.AttributedStyle;
 
-/** A doctor's report as text. */
+/** A doctor's report as text. Pasted into a shell as a whole, it runs its commands and nothing else. */
 final class DoctorText {
 
     private static final String MARGIN = "  ";
@@ -31,8 +32,8 @@ final class DoctorText {
 
     static List<AttributedString> lines(Report report) {
         List<AttributedString> lines = new ArrayList<>();
-        lines.add(Table.styled(report.deployment(), BOLD));
-        lines.add(new AttributedString(report.servers() + " servers answered; " + count(report, Severity.ERROR, "error")
+        lines.add(Table.styled(ShellText.inert(report.deployment()), BOLD));
+        lines.add(new AttributedString(report.servers() + " servers answered: " + count(report, Severity.ERROR, "error")
                 + ", " + count(report, Severity.WARN, "warning") + ", " + count(report, Severity.NOTE, "note")));
         findings(report.findings(), lines);
         lines.addAll(limits(report.notChecked(), report.unkeptPromises()));
@@ -41,7 +42,7 @@ final class DoctorText {
     }
 
     static List<AttributedString> lines(BackupReport backup) {
-        List<AttributedString> lines = new ArrayList<>(List.of(Table.styled(backup.summary(), BOLD)));
+        List<AttributedString> lines = new ArrayList<>(List.of(Table.styled(ShellText.inert(backup.summary()), BOLD)));
         findings(backup.findings(), lines);
         lines.add(AttributedString.EMPTY);
         return lines;
@@ -52,10 +53,13 @@ final class DoctorText {
             lines.add(AttributedString.EMPTY);
             lines.add(new AttributedStringBuilder()
                     .append(finding.severity().name(), style(finding.severity()))
-                    .append("  " + finding.code() + "  " + finding.where())
+                    .append("  " + finding.code() + "  " + ShellText.inert(finding.where()))
                     .toAttributedString());
-            Stream.of(finding.seen(), finding.matters(), finding.cure())
-                    .flatMap(String::lines)
+            Stream.concat(
+                            Stream.of(finding.seen(), finding.matters())
+                                    .flatMap(String::lines)
+                                    .map(ShellText::remark),
+                            finding.cure().lines().map(ShellText::pastable))
                     .forEach(line -> lines.add(new AttributedString(MARGIN + line)));
         }
     }
@@ -81,7 +85,7 @@ final class DoctorText {
         notChecked(notChecked, lines);
         if (!unkept.isEmpty()) {
             lines.add(AttributedString.EMPTY);
-            Promises.describe(unkept).forEach(text -> lines.add(new AttributedString(text)));
+            Promises.describe(unkept).forEach(text -> lines.add(new AttributedString(ShellText.inert(text))));
         }
         return lines;
     }
@@ -90,15 +94,14 @@ final class DoctorText {
     private static void notChecked(List<NotChecked> notChecked, List<AttributedString> lines) {
         Map<String, List<String>> rules = new LinkedHashMap<>();
         for (NotChecked rule : notChecked) {
-            rules.computeIfAbsent(
-                            rule.where() + ": " + rule.why().replaceAll("\\p{Cntrl}+", " "), why -> new ArrayList<>())
+            rules.computeIfAbsent(rule.where() + ": " + rule.why(), why -> new ArrayList<>())
                     .add(rule.code());
         }
         if (!rules.isEmpty()) {
             lines.add(AttributedString.EMPTY);
             lines.add(new AttributedString("Not checked:"));
-            rules.forEach((why, codes) ->
-                    lines.add(new AttributedString(MARGIN + why + " (" + String.join(", ", codes) + ")")));
+            rules.forEach((why, codes) -> lines.add(
+                    new AttributedString(MARGIN + ShellText.inert(why + " (" + String.join(", ", codes) + ")"))));
         }
     }
 }

@@ -2,6 +2,7 @@ package dev.lockstep.cli;
 
 import dev.lockstep.local.LocalRedisException;
 import dev.lockstep.sync.SyncException;
+import dev.lockstep.topology.ShellText;
 import dev.lockstep.topology.SwitchoverException;
 import dev.lockstep.topology.TopologyException;
 import java.io.PrintWriter;
@@ -9,6 +10,7 @@ import java.io.UncheckedIOException;
 import java.util.List;
 import java.util.Locale;
 import java.util.Set;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.LoggerFactory;
 import picocli.CommandLine;
@@ -99,12 +101,29 @@ final class Failures
         if (Logging.isService()) {
             LoggerFactory.getLogger(Failures.class).error("{}", text(failure));
         } else {
-            err.println("lockstep: " + text(failure));
+            err.println("lockstep: " + pastable(text(failure)));
         }
         if (isDebug(command)) {
             failure.printStackTrace(err);
         }
         return getExitCode(failure);
+    }
+
+    /** Whoever copies the commands of a message may take its sentences along. */
+    static String pastable(String message) {
+        List<String> lines = message.lines().toList();
+        if (lines.stream().noneMatch(Failures::isForShell)) {
+            return message;
+        }
+        return ShellText.inert(lines.get(0))
+                + lines.stream()
+                        .skip(1)
+                        .map(line -> "\n" + (isForShell(line) ? line : ShellText.remark(line.strip())))
+                        .collect(Collectors.joining());
+    }
+
+    private static boolean isForShell(String line) {
+        return line.startsWith("  ") && (ShellText.isCommand(line.strip()) || ShellText.isDecision(line.strip()));
     }
 
     private static boolean isDebug(CommandLine command) {

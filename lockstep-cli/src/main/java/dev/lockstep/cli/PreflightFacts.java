@@ -1,6 +1,7 @@
 package dev.lockstep.cli;
 
 import dev.lockstep.sync.Preflight;
+import dev.lockstep.topology.ShellText;
 import java.util.List;
 
 /**
@@ -35,7 +36,8 @@ record PreflightFacts(int schemaVersion, String from, String to, boolean ready, 
             String weight = finding.weight().equals("OK")
                     ? "ok       "
                     : finding.weight().equals("FAILS") ? "FAILS    " : "warning  ";
-            output.line(weight + finding.seen() + (finding.advice().isEmpty() ? "" : ". " + finding.advice()));
+            output.line(weight
+                    + ShellText.inert(finding.seen() + (finding.advice().isEmpty() ? "" : ". " + finding.advice())));
         }
         long obstacles = findings.stream()
                 .filter(finding -> finding.weight().equals("FAILS"))

@@ -11,6 +11,7 @@ import dev.lockstep.cli.DeploymentStatus.NodeStatus;
 import dev.lockstep.cli.DeploymentStatus.SentinelStatus;
 import dev.lockstep.cli.DeploymentStatus.ShardStatus;
 import dev.lockstep.topology.Node;
+import dev.lockstep.topology.ShellText;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
@@ -28,13 +29,13 @@ final class StatusText {
 
     static List<AttributedString> lines(DeploymentStatus status) {
         List<AttributedString> lines = new ArrayList<>();
-        lines.add(new AttributedString(status.uri() + "  at " + status.observedAt()));
+        lines.add(new AttributedString(ShellText.inert(status.uri()) + "  at " + status.observedAt()));
         if (status.isCluster()) {
             lines.add(new AttributedString(number((long) status.coveredSlots(), "") + " of "
                     + number((long) DeploymentStatus.SLOTS, "") + " slots are covered"));
         }
         if (status.backup() != null) {
-            lines.add(new AttributedString(status.backup().summary()));
+            lines.add(new AttributedString(ShellText.inert(status.backup().summary())));
         }
         status.findings().forEach(finding -> lines.add(text(finding)));
         if (!status.findings().isEmpty()) {
@@ -51,7 +52,7 @@ final class StatusText {
     }
 
     private static AttributedString text(FindingStatus finding) {
-        String text = finding.text().replaceAll("\\p{Cntrl}+", " ");
+        String text = ShellText.inert(finding.text());
         return finding.isError()
                 ? Table.styled("ERROR: " + text, DEFAULT.foreground(RED))
                 : Table.styled("WARNING: " + text, DEFAULT.foreground(YELLOW));
@@ -101,7 +102,7 @@ final class StatusText {
                 primary ? "" : node.lagBytes() == null ? UNKNOWN : Sizes.text(node.lagBytes()),
                 primary ? "" : number(node.lagSeconds(), " s ago"),
                 link(node),
-                node.version() == null ? UNKNOWN : node.version());
+                node.version() == null ? UNKNOWN : ShellText.inert(node.version()));
     }
 
     private static AttributedString state(String place, NodeStatus node) {

@@ -2,6 +2,7 @@ package dev.lockstep.cli;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalServer;
+import dev.lockstep.topology.RedisCli;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -114,7 +115,7 @@ record UpFacts(
 
     private String redisCli(Server to, boolean secret) {
         return "redis-cli " + (isCluster() ? "-c " : "") + "-p " + to.port() + (secret ? " --askpass" : "")
-                + (caFile == null ? "" : " --tls --cacert " + caFile);
+                + (caFile == null ? "" : " --tls --cacert " + RedisCli.quoted(caFile));
     }
 
     private String pythonCluster() {

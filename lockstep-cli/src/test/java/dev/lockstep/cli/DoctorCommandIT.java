@@ -17,7 +17,7 @@ class DoctorCommandIT {
             Run well = Run.of("doctor", group.uri());
             assertThat(well.out())
                     .startsWith(group.maskedUri())
-                    .contains("6 servers answered; 0 errors, 0 warnings", "NOTE  loss-now")
+                    .contains("6 servers answered: 0 errors, 0 warnings", "NOTE  loss-now")
                     .doesNotContain("s3cret", "Not checked");
             assertThat(well.code()).isZero();
             assertThat(Run.of("doctor", "--fail-on", "note", group.uri()).code())

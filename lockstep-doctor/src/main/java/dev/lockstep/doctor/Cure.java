@@ -1,5 +1,6 @@
 package dev.lockstep.doctor;
 
+import dev.lockstep.topology.ShellText;
 import java.util.ArrayList;
 import java.util.List;
 
@@ -8,7 +9,12 @@ final class Cure {
 
     private final List<String> lines = new ArrayList<>();
 
-    /** Adds a sentence, or lines for a shell that lose no data. */
+    /** A server's words as a part of a sentence. A line break in them could begin a line that looks like a command. */
+    static String words(String told) {
+        return told.replaceAll("\\p{Cc}+", " ");
+    }
+
+    /** Adds a sentence, or lines for a shell that lose no data and change no limit, wherever a server dies among them. */
     Cure then(String text) {
         if (!text.isEmpty()) {
             lines.add(text);
@@ -16,11 +22,12 @@ final class Cure {
         return this;
     }
 
-    /** Adds lines that lose or risk data, as comments: pasting a whole report must not make that decision. */
+    /** Adds lines that risk data or change a limit, if there are any: pasting a whole report must not make that decision. */
     Cure choice(String cost, String commands) {
-        lines.add(cost + ":");
-        commands.lines()
-                .forEach(line -> lines.add(line.contains("redis-cli ") && !line.startsWith("#") ? "# " + line : line));
+        if (!commands.isEmpty()) {
+            lines.add(cost + ":");
+            commands.lines().forEach(line -> lines.add(ShellText.isCommand(line) ? ShellText.decision(line) : line));
+        }
         return this;
     }
 

@@ -77,8 +77,12 @@ final class FailoverRules {
                             "replica " + replica.where() + " follows another primary, " + info.primary(),
                             "It serves that server's data, which replaces all data of " + shard.name()
                                     + " if it takes over",
-                            "This replaces its copy of " + info.primary() + ", which then has one replica fewer:\n"
-                                    + Promotion.addressed(facts, Promotion.follow(replica, primary.address())));
+                            new Cure()
+                                    .choice(
+                                            "To replace its copy of " + info.primary()
+                                                    + ", which then has one replica fewer",
+                                            Promotion.addressed(facts, Promotion.follow(replica, primary.address())))
+                                    .toString());
                 }
             }
         }

@@ -6,6 +6,7 @@ import static dev.lockstep.doctor.Question.SETTINGS;
 import dev.lockstep.doctor.Rule.Notes;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Role;
 import java.util.ArrayList;
@@ -84,11 +85,14 @@ final class LossRules {
             String seen = "primary " + primary.where() + " has no replica online";
             String matters = "When it dies, no replica takes over, and what its disk does not hold is gone";
             String line = facts.deployment().mode() == Deployment.Mode.CLUSTER
-                    ? facts.cli().cluster("add-node NEW_HOST:6379 " + primary.address() + " --cluster-slave")
+                    ? facts.cli()
+                            .cluster("add-node NEW_HOST:6379 "
+                                    + RedisCli.quoted(primary.address().toString()) + " --cluster-slave")
                     : facts.cli()
                             .at(
                                     new NodeAddress("NEW_HOST", 6379),
-                                    "REPLICAOF " + primary.address().host() + " "
+                                    "REPLICAOF "
+                                            + RedisCli.quoted(primary.address().host()) + " "
                                             + primary.address().port());
             String cure = new Cure()
                     .choice(
@@ -157,9 +161,10 @@ final class LossRules {
                             + ": save is empty, and appendonly is no";
                     String matters = "If it is restarted before a replica has taken over, it comes back empty, and its"
                             + " replicas empty themselves after it";
-                    String cure = "Start each server through guard.sh (docs/guard.md), or turn persistence on.\n"
-                            + "Persistence needs room on the disks, and a fork of each server:\n"
-                            + facts.targets(primary).set(TargetSettings.APPENDS);
+                    String cure =
+                            "Start each server through guard.sh (docs/guard.md). No server shows that it is guarded, so then accept this finding with --accept empty-restart.\n"
+                                    + "Or turn persistence on, which needs room on the disks, and a fork of each server.\n"
+                                    + facts.targets(primary).set(TargetSettings.APPENDS);
                     if (restarted) {
                         notes.error(primary.where(), seen, matters, cure);
                     } else {
@@ -207,14 +212,11 @@ final class LossRules {
     private static String moreBacklog(Server primary, long present, long wanted) {
         String larger = primary.set("repl-backlog-size", Server.megabytes(wanted));
         long limit = TargetSettings.limit(primary);
-        return limit == Long.MAX_VALUE
-                ? "This takes " + Server.bytes(wanted) + " of memory:\n" + larger
-                : new Cure()
-                        .choice(
-                                "The backlog counts towards maxmemory. Raise that by " + Server.bytes(wanted - present)
-                                        + " first, or this evicts keys or stops writes",
-                                larger)
-                        .toString();
+        String cost = limit == Long.MAX_VALUE
+                ? "If its machine has " + Server.bytes(wanted) + " of memory to spare"
+                : "The backlog counts towards maxmemory. Raise that by " + Server.bytes(wanted - present)
+                        + " first, or this evicts keys or stops writes";
+        return new Cure().choice(cost, larger).toString();
     }
 
     private static void replicaBufferSmall(ObservedFacts facts, Notes notes) {
@@ -225,6 +227,7 @@ final class LossRules {
                 bytes = Math.max(bytes, primary.settings().number("repl-backlog-size", 0));
             }
             if (bytes > 0 && bytes / ABSENCE_SECONDS < primary.written()) {
+                long wanted = 4 * ABSENCE_SECONDS * primary.written();
                 notes.warn(
                         primary.where(),
                         "primary " + primary.where()
@@ -233,9 +236,14 @@ final class LossRules {
                                 + " a second",
                         "A replica that copies everything for longer than " + bytes / Math.max(1, primary.written())
                                 + " s is disconnected, and starts again endlessly",
-                        primary.set(
-                                "client-output-buffer-limit",
-                                "replica " + Server.megabytes(4 * ABSENCE_SECONDS * primary.written()) + " 0 0"));
+                        new Cure()
+                                .choice(
+                                        "If its machine has " + Server.bytes(wanted)
+                                                + " of memory to spare for each replica",
+                                        primary.set(
+                                                "client-output-buffer-limit",
+                                                "replica " + Server.megabytes(wanted) + " 0 0"))
+                                .toString());
             }
         });
     }

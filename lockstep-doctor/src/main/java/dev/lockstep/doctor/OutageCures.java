@@ -38,12 +38,12 @@ final class OutageCures {
     static String withoutFreeConnection(Server server) {
         return new Cure()
                 .then("Stop one of the programs that hold its connections; on its machine, ss -tnp dport = :"
-                        + server.address().port()
-                        + " lists local ones. This waits a minute for a free connection, and doubles the limit until the"
-                        + " server restarts:")
-                .then("for i in $(seq 60); do n=$(" + server.line("CONFIG GET maxclients")
-                        + " | grep -x '[0-9][0-9]*') && " + server.line("CONFIG SET maxclients $((2 * n))")
-                        + " | grep OK && break; sleep 1; done")
+                        + server.address().port() + " lists local ones")
+                .choice(
+                        "Or wait a minute for a free connection, and double the limit until the server restarts",
+                        "for i in $(seq 60); do n=$(" + server.line("CONFIG GET maxclients")
+                                + " | grep -x '[0-9][0-9]*') && " + server.line("CONFIG SET maxclients $((2 * n))")
+                                + " | grep OK && break; sleep 1; done")
                 .toString();
     }
 
@@ -99,7 +99,8 @@ final class OutageCures {
 
     /**
      * A sentinel needs no votes for this. It passes over replicas whose link has been down for ten times down-after-milliseconds,
-     * and Valkey 9 counts the primary's outage too. So that setting is a day while the sentinel chooses.
+     * and Valkey 9 counts the primary's outage too. So that setting is a day while the sentinel chooses. A sentinel that
+     * dies meanwhile keeps the day in its file, so the line waits for it.
      */
     private static String failOver(ObservedFacts facts, Sentinel sentinel) {
         String group = Objects.requireNonNull(facts.deployment().primaryName());
@@ -108,7 +109,7 @@ final class OutageCures {
         return usual.isEmpty()
                 ? failOver
                 : sentinel.set(SentinelRules.DOWN_AFTER, "86400000") + "; sleep 1; " + failOver + "; sleep 3; "
-                        + sentinel.set(SentinelRules.DOWN_AFTER, usual);
+                        + sentinel.insist(SentinelRules.DOWN_AFTER, usual);
     }
 
     private static String promote(ObservedFacts facts, Server best, List<Server> replicas) {

@@ -11,7 +11,7 @@ final class Promotion {
 
     private Promotion() {}
 
-    /** Comments out commands that give servers an address, if the URI translates addresses: servers may not reach it. */
+    /** Makes choices of commands that give servers an address, if the URI translates addresses: servers may not reach it. */
     static String addressed(ObservedFacts facts, String lines) {
         return !facts.isTranslated()
                 ? lines

@@ -2,11 +2,14 @@ package dev.lockstep.doctor;
 
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.RedisCli;
+import dev.lockstep.topology.ShellText;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.UnaryOperator;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
+import java.util.stream.Collectors;
 
 /** What the doctor's user may do at a data node. A user that only looks cannot run the lines of a cure. */
 enum Rights {
@@ -50,15 +53,27 @@ enum Rights {
         String admin = " --user \"${REDIS_ADMIN:-" + (RedisCli.quoted(user).equals(user) ? user : "default") + "}\""
                 + cli.nodeOptions().substring(own.length());
         // The lines for logins come from the topology as text, so all lines are changed here in one way.
-        String lines = cure.replaceAll(
+        Pattern call = Pattern.compile(
                 "(redis-cli (?:--cluster fix \\S+|--cluster add-node \\S+ \\S+ --cluster-slave|-h \\S+ -p \\d+))"
-                        + Pattern.quote(cli.nodeOptions())
-                        + "(?!.*(?: SENTINEL |__sentinel__))",
-                "$1" + Matcher.quoteReplacement(admin));
+                        + Pattern.quote(cli.nodeOptions()));
+        UnaryOperator<String> change = command -> call.matcher(command)
+                .replaceAll(
+                        found -> isOfSentinel(facts, found.group(1)) ? "$0" : "$1" + Matcher.quoteReplacement(admin));
+        String lines = cure.lines()
+                .map(line -> ShellText.isDecision(line)
+                        ? ShellText.decision(change.apply(ShellText.commandOf(line)))
+                        : change.apply(line))
+                .collect(Collectors.joining("\n"));
         return lines.equals(cure)
                 ? cure
                 : "If the user " + user
                         + " may not change servers, set REDIS_ADMIN to one that may, and REDISCLI_AUTH to its"
                         + " password.\n" + lines;
+    }
+
+    private static boolean isOfSentinel(ObservedFacts facts, String call) {
+        return facts.sentinels().stream()
+                .anyMatch(sentinel ->
+                        facts.cli().atSentinel(sentinel.address(), "").contains(call + " "));
     }
 }

@@ -1,6 +1,5 @@
 package dev.lockstep.doctor;
 
-import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.ReplicationInfo;
 import java.util.List;
 import java.util.Locale;
@@ -21,7 +20,8 @@ record RivalPrimaries(ObservedFacts facts, List<Server> all) {
         for (Server winner : all) {
             if (all.stream().allMatch(other -> other.equals(winner) || hasNothingBeyond(other, winner))) {
                 return new Cure()
-                        .then(winner.where() + " has " + keys(winner) + ", and the others have nothing that it lacks:")
+                        .then("Server " + winner.where() + " has " + keys(winner)
+                                + ", and the others have nothing that it lacks:")
                         .then(makePrimary(winner))
                         .toString();
             }
@@ -54,9 +54,9 @@ record RivalPrimaries(ObservedFacts facts, List<Server> all) {
                                 + " keys. First save each one to a file in this folder:");
         List<Server> holders = all.stream().filter(server -> server.keys() > 0).toList();
         for (Server holder : holders) {
-            String file = holder.address().toString().replaceAll("[^\\w.-]", "-") + "-"
-                    + holder.info().text("run_id") + ".rdb";
-            cure.then(holder.line("--rdb " + RedisCli.quoted(file)));
+            // With the time in its name, a second paste does not overwrite what the first one has saved.
+            String file = holder.address().toString().replaceAll("[^\\w.-]", "-") + "-$(date +%s).rdb";
+            cure.then(holder.line("--rdb " + file));
         }
         for (Server winner : holders) {
             String lost = holders.stream()

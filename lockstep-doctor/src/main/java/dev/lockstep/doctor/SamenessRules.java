@@ -8,6 +8,7 @@ import static dev.lockstep.doctor.Question.USERS;
 import dev.lockstep.doctor.Rule.Notes;
 import dev.lockstep.topology.Equipment;
 import dev.lockstep.topology.RedisCli;
+import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Trials;
 import dev.lockstep.topology.Trials.Fix;
 import java.util.ArrayList;
@@ -17,6 +18,7 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.function.BiConsumer;
 import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
 
 /** Whether the servers are alike in what replication does not carry, so that all goes on as before after a failover. */
 final class SamenessRules {
@@ -68,16 +70,30 @@ final class SamenessRules {
         // Being shut out may be all that has saved a replica from a primary that came back without its data.
         long ofPrimary = shard.all().findFirst().map(Server::keys).orElse(0L);
         return shard.replicas().stream()
-                .filter(replica -> replica.info().is("master_link_status", "down") && replica.keys() > 2 * ofPrimary)
+                .filter(replica -> replica.info().is("master_link_status", "down")
+                        && (replica.keys() > 2 * ofPrimary || mayHaveMore(replica, shard.primary())))
                 .findFirst()
                 .map(holder -> new Cure()
                         .choice(
-                                "You must decide: " + holder.where() + " has far more keys than its primary ("
-                                        + holder.keys() + " against " + ofPrimary
+                                "You must decide: " + holder.where() + " may have data that its primary lacks ("
+                                        + holder.keys() + " keys against " + ofPrimary
                                         + "). To let it in, which replaces them by the primary's",
                                 cure.toString()))
                 .orElse(cure)
                 .toString();
+    }
+
+    private static boolean mayHaveMore(Server replica, @Nullable Server primary) {
+        ReplicationInfo own = replica.node().info();
+        ReplicationInfo leads = primary == null ? null : primary.node().info();
+        if (own == null || leads == null) {
+            return replica.keys() != 0;
+        }
+        String history = own.position().history();
+        long shared = history.equals(leads.position().history())
+                ? leads.position().offset()
+                : history.equals(leads.parentHistory()) ? leads.parentCut() : -1;
+        return replica.keys() != 0 && own.position().offset() > shared;
     }
 
     private static void eachReplica(ObservedFacts facts, BiConsumer<Server, Server> withItsPrimary) {
@@ -182,7 +198,7 @@ final class SamenessRules {
                             server.where() + " may use less memory than other servers of " + shard.where()
                                     + ": its maxmemory is " + server.settings().text("maxmemory") + " bytes",
                             "When it becomes the primary, it evicts keys or refuses writes that fitted before",
-                            new TargetSettings(shard).moreMemory()));
+                            new TargetSettings(shard).sameMemory()));
         }
     }
 
@@ -217,7 +233,7 @@ final class SamenessRules {
         return shard.all()
                 .filter(server -> !server.settings().is(AT_START, targets.of(AT_START, server)))
                 .map(server -> "In the file of " + server.where() + ", before a restart: " + AT_START + " "
-                        + targets.of(AT_START, server))
+                        + Cure.words(targets.of(AT_START, server)))
                 .collect(Collectors.joining("\n"));
     }
 }

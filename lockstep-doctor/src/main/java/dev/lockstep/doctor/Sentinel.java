@@ -34,7 +34,15 @@ record Sentinel(
 
     /** A line for a shell that has this sentinel set something of the group. */
     String set(String name, String value) {
-        return cli.atSentinel(
-                address(), "SENTINEL SET " + RedisCli.quoted(group.text("name")) + " " + name + " " + value);
+        return cli.atSentinel(address(), setting(name, value));
+    }
+
+    /** As {@link #set}, and tried again until the sentinel has taken it. */
+    String insist(String name, String value) {
+        return "until " + cli.atSentinel(address(), "-e " + setting(name, value)) + "; do sleep 1; done";
+    }
+
+    private String setting(String name, String value) {
+        return "SENTINEL SET " + RedisCli.quoted(group.text("name")) + " " + name + " " + RedisCli.quoted(value);
     }
 }

@@ -6,12 +6,14 @@ import static dev.lockstep.doctor.Question.VOTE;
 
 import dev.lockstep.doctor.Rule.Notes;
 import dev.lockstep.topology.Electorate;
+import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.Shard;
 import java.util.List;
 import java.util.Set;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** Whether the sentinels agree, and can agree on a failover. */
 final class SentinelRules {
@@ -51,21 +53,18 @@ final class SentinelRules {
         if (electorate.silent() > 0) {
             cure.then("Start those that do not answer, each with the configuration file that it wrote");
         }
-        if (facts.topology().shards().stream()
-                .map(Shard::primary)
-                .anyMatch(primary -> primary == null || !primary.reachable())) {
+        String reset = reset(facts);
+        if (reset.isEmpty()) {
             return cure.then(
                             "Do not reset a sentinel now: without a primary to ask, it would forget the replicas for good")
                     .toString();
         }
-        List<NodeAddress> answering = facts.sentinels().stream()
-                .filter(sentinel -> sentinel.view().reachable())
-                .map(Sentinel::address)
-                .toList();
-        String reset = String.join(
-                "\n", facts.cli().forget(String.valueOf(facts.deployment().primaryName()), answering));
-        if (electorate.replaced() > 0) {
+        if (electorate.replaced() > 0
+                && electorate.silent() == 0
+                && facts.topology().shards().stream().flatMap(Shard::nodes).allMatch(Node::reachable)) {
             cure.then(electorate.cure() + ":").then(reset);
+        } else if (electorate.replaced() > 0) {
+            cure.choice(electorate.cure() + ". They also forget each server that does not answer now", reset);
         } else if (electorate.silent() > 0) {
             cure.choice(
                     "If they are gone for good, start new ones instead, and have the others forget the old ones",
@@ -74,6 +73,35 @@ final class SentinelRules {
             cure.then("See whether they reach each other, log in at each other, and are as many as their quorum");
         }
         return cure.toString();
+    }
+
+    /** Sentinels list a replica for ever, also one that another has replaced. Empty without sentinels. */
+    static String forgetReplica(ObservedFacts facts) {
+        if (facts.sentinels().isEmpty()) {
+            return "";
+        }
+        String reset = facts.electorate().silent() == 0 ? reset(facts) : "";
+        return reset.isEmpty()
+                ? "If it is gone for good, ask again when the primary and all sentinels answer: only then can they safely forget it"
+                : new Cure()
+                        .choice(
+                                "If it is gone for good, have the sentinels forget all that does not answer, one after the other. A former primary that comes back after that stays a second primary",
+                                reset)
+                        .toString();
+    }
+
+    /** The lines that reset the sentinels that answer; empty while the primary does not. */
+    private static String reset(ObservedFacts facts) {
+        List<NodeAddress> answering = facts.sentinels().stream()
+                .filter(sentinel -> sentinel.view().reachable())
+                .map(Sentinel::address)
+                .toList();
+        String group = String.valueOf(facts.deployment().primaryName());
+        return facts.topology().shards().stream()
+                .flatMap(shard -> Stream.ofNullable(shard.primary()))
+                .filter(Node::reachable)
+                .flatMap(primary -> facts.cli().forget(group, answering, primary.address()).stream())
+                .collect(Collectors.joining("\n"));
     }
 
     /** One sentinel that could get a failover agreed upon is enough: it has asked the others. */
@@ -172,8 +200,11 @@ final class SentinelRules {
                     Place.SENTINELS,
                     "it is not known whether the sentinels can write their configuration files",
                     "One that cannot names an old primary after its restart, or does not start",
-                    "This has each one write its file, over any edits by hand. It answers with an error if it cannot (Redis"
-                            + " 6.2 only logs that):\n" + lines);
+                    new Cure()
+                            .choice(
+                                    "To have each one write its file, over any edits by hand. It answers with an error if it cannot (Redis 6.2 only logs that)",
+                                    lines)
+                            .toString());
         }
     }
 
@@ -265,7 +296,7 @@ final class SentinelRules {
                                 + sentinel.group().text("ip") + ":"
                                 + sentinel.group().text("port"),
                         "That address leads every other machine to itself: no application there finds the primary",
-                        "In its file: sentinel monitor " + sentinel.group().text("name")
-                                + " ADDRESS_THAT_ALL_REACH PORT QUORUM"));
+                        "In its file: sentinel monitor "
+                                + Cure.words(sentinel.group().text("name")) + " ADDRESS_THAT_ALL_REACH PORT QUORUM"));
     }
 }

@@ -118,11 +118,16 @@ final class ServingRules {
                                         : "It can neither serve nor take over",
                                 well
                                         ? "Have it announce an address that all clients reach"
-                                        : OutageCures.whileItRuns(replica)
-                                                .orElse(
-                                                        "Start it, or see why it is not reached from here. If it runs, its log says why"));
+                                        : OutageCures.whileItRuns(replica).orElseGet(() -> startOrForget(facts)));
                     });
         }
+    }
+
+    private static String startOrForget(ObservedFacts facts) {
+        return new Cure()
+                .then("Start it, or see why it is not reached from here. If it runs, its log says why")
+                .then(SentinelRules.forgetReplica(facts))
+                .toString();
     }
 
     /** What is the matter with a server that does not answer, in words that follow its name. */
@@ -185,8 +190,11 @@ final class ServingRules {
                         server.where(),
                         server.where() + " is nearly out of connections: " + now + " of " + most + " are in use",
                         "Soon it takes no more: neither applications, nor replicas, nor sentinels",
-                        "Find the clients that open so many (client list), or:\n"
-                                + server.set("maxclients", String.valueOf(2 * most)));
+                        new Cure()
+                                .choice(
+                                        "Find the clients that open so many (CLIENT LIST). Or, to double the limit",
+                                        server.set("maxclients", String.valueOf(2 * most)))
+                                .toString());
             }
         });
     }

@@ -1,6 +1,6 @@
 package dev.lockstep.doctor;
 
-import java.util.List;
+import java.util.Map;
 import java.util.stream.Collectors;
 
 /** The values that the servers of one shard should have. All rules take them from here, so that no cure undoes another one. */
@@ -8,6 +8,15 @@ record TargetSettings(ShardServers shard) {
 
     static final String NEEDED_REPLICAS = "min-replicas-to-write";
     static final String APPENDS = "appendonly";
+    static final String OTHER_NEED =
+            "To change how many replicas a write needs, also after missing ones are back. With fewer, a failure loses more; with more, writes are refused sooner";
+
+    /** The settings that only a person may change, each with what is at stake. */
+    private static final Map<String, String> CHOICES = Map.of(
+            NEEDED_REPLICAS,
+            OTHER_NEED,
+            "maxmemory-policy",
+            "To change whether these servers delete keys or refuse writes when their memory is full");
 
     /** The target value of a setting in which the servers should be alike; usually the primary's. */
     String of(String name, Server server) {
@@ -30,19 +39,22 @@ record TargetSettings(ShardServers shard) {
 
     /** The lines for the servers that have another value; empty if none has. */
     String set(String name) {
-        return shard.all()
+        String lines = shard.all()
                 .filter(server -> server.settings().values().containsKey(name)
                         && !server.settings().is(name, of(name, server)))
                 .map(server -> server.set(name, of(name, server)))
                 .collect(Collectors.joining("\n"));
+        String cost = CHOICES.get(name);
+        return cost == null ? lines : new Cure().choice(cost, lines).toString();
     }
 
-    /** The largest maxmemory, or twice the primary's if that is used up; {@code Long.MAX_VALUE} for no limit. */
+    /** The primary's maxmemory, or twice that if it is used up; {@code Long.MAX_VALUE} for no limit. */
     private long memory() {
-        long most = shard.all().mapToLong(TargetSettings::limit).max().orElse(Long.MAX_VALUE);
         Server primary = shard.primary();
         WriteCheck check = primary == null ? null : new WriteCheck(primary, this);
-        return check != null && check.isNearlyFull() ? Math.max(most, 2 * Math.max(check.most(), check.used())) : most;
+        return check != null && check.isNearlyFull()
+                ? 2 * Math.max(check.most(), check.used())
+                : shard.all().findFirst().map(TargetSettings::limit).orElse(Long.MAX_VALUE);
     }
 
     static long limit(Server server) {
@@ -50,17 +62,22 @@ record TargetSettings(ShardServers shard) {
         return most == 0 ? Long.MAX_VALUE : most;
     }
 
-    /** The lines for the servers that have less memory, with what that costs. */
-    String moreMemory() {
+    /** A choice, since a machine may lack the memory for a higher limit, and the data may not fit into a lower one. */
+    String sameMemory() {
         long wanted = memory();
-        List<String> lines = shard.all()
-                .filter(server -> limit(server) < wanted)
-                .map(server -> server.set("maxmemory", wanted == Long.MAX_VALUE ? "0" : Long.toString(wanted)))
-                .toList();
-        return "Make sure that each machine has "
-                + (wanted == Long.MAX_VALUE
-                        ? "room for all data, since this lifts the limit"
-                        : Server.bytes(wanted) + " for it")
-                + ":\n" + String.join("\n", lines);
+        boolean none = wanted == Long.MAX_VALUE;
+        return new Cure()
+                .choice(
+                        none
+                                ? "If each machine has room for all data, to lift the limit, as on the primary"
+                                : "If each machine has " + Server.bytes(wanted)
+                                        + " for it, and the data needs no more, to give all servers that limit",
+                        shard.all()
+                                .filter(server -> server.info().values().containsKey("maxmemory")
+                                        || server.settings().values().containsKey("maxmemory"))
+                                .filter(server -> limit(server) != wanted)
+                                .map(server -> server.set("maxmemory", none ? "0" : Long.toString(wanted)))
+                                .collect(Collectors.joining("\n")))
+                .toString();
     }
 }

@@ -70,8 +70,13 @@ final class TlsRules {
                                         .map(server -> server.address().toString())
                                         .collect(Collectors.joining(", ")),
                         "Applications use TLS, but the primary sends their writes to the replicas in clear text",
-                        clear.get(0).set(setting, "yes")
-                                + (cluster ? "" : "; it then has to follow the TLS port of its primary"));
+                        new Cure()
+                                .choice(
+                                        cluster
+                                                ? "This cuts the node off until all nodes have it"
+                                                : "This cuts the replica off until it follows the TLS port of its primary",
+                                        clear.get(0).set(setting, "yes"))
+                                .toString());
             }
         }
     }

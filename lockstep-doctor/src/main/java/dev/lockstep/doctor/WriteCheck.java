@@ -48,8 +48,13 @@ record WriteCheck(Server server, TargetSettings targets) {
             String fewer = targets.set(NEEDED_REPLICAS); // empty if the settings are unknown
             refusals.add(new Refusal(
                     "NOREPLICAS: " + good + " replicas are in step, and " + NEEDED_REPLICAS + " is " + needed,
-                    "Bring the replicas back. Or ask for fewer, so that fewer copies protect each write:\n"
-                            + (fewer.isEmpty() ? server.set(NEEDED_REPLICAS, Long.toString(good)) : fewer)));
+                    new Cure()
+                            .then("Bring the replicas back")
+                            .then(fewer)
+                            .choice(
+                                    TargetSettings.OTHER_NEED,
+                                    fewer.isEmpty() ? server.set(NEEDED_REPLICAS, Long.toString(good)) : "")
+                            .toString()));
         }
         if (evictsNothing() && used() > most()) {
             refusals.add(new Refusal(
@@ -84,7 +89,7 @@ record WriteCheck(Server server, TargetSettings targets) {
         return new Cure()
                 .then(
                         "Repair that on its machine. Its log says why: mostly "
-                                + (folder.isEmpty() ? "its folder" : folder)
+                                + (folder.isEmpty() ? "its folder" : Cure.words(folder))
                                 + " is full or may not be written to, or the server may not reserve memory (vm.overcommit_memory=1). Then:")
                 .then(server.info().is(SNAPSHOT, "err") ? server.line("BGSAVE SCHEDULE") : "")
                 .then(appends ? server.line("BGREWRITEAOF") : "")
@@ -139,7 +144,7 @@ record WriteCheck(Server server, TargetSettings targets) {
 
     String moreMemory() {
         return new Cure()
-                .then(targets.moreMemory())
+                .then(targets.sameMemory())
                 .choice(EVICT, server.set("maxmemory-policy", "allkeys-lru"))
                 .toString();
     }

@@ -10,14 +10,17 @@ import dev.lockstep.local.LocalServer;
 import dev.lockstep.topology.Deployment.Mode;
 import java.io.IOException;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Objects;
 import java.util.Optional;
 import java.util.Random;
 import java.util.SplittableRandom;
 import java.util.function.UnaryOperator;
+import java.util.regex.Pattern;
 import java.util.stream.IntStream;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Tag;
@@ -27,9 +30,24 @@ import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.Arguments;
 import org.junit.jupiter.params.provider.MethodSource;
 
-/** Broken deployments, the lines of their findings pasted from top to bottom: all is well then, and no key is gone. */
+/**
+ * Broken deployments, their findings pasted from top to bottom: no limit moves unless that is chosen. All is well then, and after a
+ * restart each server has its keys and its limits.
+ */
 @Tag("long")
 class CuresIT {
+
+    private static final List<String> LIMITS = List.of(
+            "maxmemory",
+            "maxmemory-policy",
+            "maxclients",
+            "min-replicas-to-write",
+            "repl-backlog-size",
+            "client-output-buffer-limit");
+
+    /** What an operator would choose for these troubles. */
+    private static final Pattern CHOSEN =
+            Pattern.compile("SET (maxmemory|min-replicas-to-write) |--cluster fix|^[^&]* CONFIG REWRITE$");
 
     @TempDir
     Path folder;
@@ -102,7 +120,11 @@ class CuresIT {
             List<Trouble> troubles = choice.apply(Stream.of(Trouble.values())
                     .filter(trouble -> trouble.fits(mode, servers))
                     .toList());
-            troubles.forEach(trouble -> trouble.strike(site));
+            withoutOutages(troubles).forEach(trouble -> trouble.strike(site));
+            if (setUp != SetUp.NO_FILE) { // or a restart would cure them, too
+                servers.dataNodes().forEach(node -> node.command("CONFIG", "REWRITE"));
+            }
+            troubles.stream().filter(Trouble::isOutage).forEach(trouble -> trouble.strike(site));
 
             // One report is enough, unless a server is away: then the operator asks again when it is back.
             List<Trouble> open = new ArrayList<>(troubles);
@@ -123,7 +145,13 @@ class CuresIT {
                 withoutOutages(named)
                         .forEach(trouble ->
                                 trouble.repair(site, finding(report, trouble).orElseThrow()));
-                shell.paste(report);
+                boolean primaryAway = open.contains(Trouble.FROZEN_PRIMARY) || open.contains(Trouble.ENDLESS_SCRIPT);
+                paste(
+                        report,
+                        shell,
+                        servers.dataNodes().stream()
+                                .filter(node -> node.isAlive() && !(primaryAway && node == primary))
+                                .toList());
                 named.stream()
                         .filter(Trouble::isOutage)
                         .forEach(trouble ->
@@ -144,6 +172,47 @@ class CuresIT {
             Patient.awaitHealth(uri);
             assertThat(primary.command("SET", "{bar}after", "1")).isEqualTo("OK");
             assertThat(primary.command("DBSIZE")).isEqualTo(51L);
+            site.replicas().forEach(replica -> Patient.awaitFollowing(replica, primary));
+            restartEach(servers, setUp);
+        }
+    }
+
+    private static void paste(Report report, Shell shell, List<LocalServer> answering) {
+        for (Finding finding : report.findings()) {
+            List<?> before = answering.stream().map(CuresIT::limits).toList();
+            shell.paste(finding.cure());
+            assertThat(answering.stream().map(CuresIT::limits).toList())
+                    .as(finding.cure())
+                    .isEqualTo(before);
+            if (finding.severity() != Severity.NOTE) {
+                shell.choose(finding.cure(), CHOSEN);
+            }
+        }
+    }
+
+    private static List<String> limits(LocalServer server) {
+        return LIMITS.stream()
+                .map(name -> String.valueOf(server.command("CONFIG", "GET", name)))
+                .toList();
+    }
+
+    private static void restartEach(LocalDeployment servers, SetUp setUp) {
+        servers.sentinels().forEach(LocalServer::restart);
+        for (LocalServer node : servers.dataNodes()) {
+            Object keys = await().atMost(Patient.BOUND)
+                    .pollDelay(Duration.ZERO)
+                    .ignoreExceptions()
+                    .until(() -> node.command("DBSIZE"), Objects::nonNull);
+            List<String> limits = limits(node);
+            node.restart();
+            await(node + " has its keys")
+                    .atMost(Patient.BOUND)
+                    .pollDelay(Duration.ZERO)
+                    .ignoreExceptions()
+                    .until(() -> keys.equals(node.command("DBSIZE")));
+            if (setUp != SetUp.NO_FILE) {
+                assertThat(limits(node)).as(node.toString()).isEqualTo(limits);
+            }
         }
     }
 

@@ -206,7 +206,7 @@ class DecisionsIT extends InEachSetUp {
                 socket.close();
             }
 
-            shell.paste(cure);
+            shell.choose(cure);
 
             assertThat(server.command("CONFIG", "GET", "maxclients")).isEqualTo(List.of("maxclients", "20"));
         } finally {
@@ -225,7 +225,7 @@ class DecisionsIT extends InEachSetUp {
             try (Socket held = new Socket(server.host(), server.port())) {
                 server.command("CONFIG", "SET", "maxclients", "2");
 
-                shell.paste(cure(servers, "no-free-connection"));
+                shell.choose(cure(servers, "no-free-connection"));
 
                 assertThat(server.command("CONFIG", "GET", "maxclients")).isEqualTo(List.of("maxclients", "4"));
             }
@@ -265,7 +265,7 @@ class DecisionsIT extends InEachSetUp {
 
             Finding finding = awaitFinding(setUp.uri(group), "foreign-replica");
             replicateWithTls(replica, "yes");
-            shell.paste(finding.cure());
+            shell.choose(finding.cure());
 
             assertThat(finding.seen()).endsWith(":" + other.primary().port());
             awaitFollowing(replica, primary);

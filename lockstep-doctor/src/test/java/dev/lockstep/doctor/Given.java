@@ -98,7 +98,7 @@ final class Given {
         StringBuilder text = new StringBuilder("master_replid:" + "a".repeat(40) + "\n");
         info.values().forEach((name, value) -> text.append(name + ":" + value + "\n"));
         Node node = new Node(address, "r", ReplicationInfo.parse(text.toString()), true, null, "redis 7.2.4", true);
-        Equipment equipment = new Equipment(List.of(), text.toString());
+        Equipment equipment = new Equipment(List.of("user default on nopass ~* &* +@all"), text.toString());
         return new Server(
                 node,
                 cli,

@@ -58,7 +58,7 @@ class LoginsIT {
             primary.restartEmpty();
 
             assertThat(Patient.awaitFinding(group.uri(), "passwords-differ").cure())
-                    .contains("(1 against 0)", "\n# redis-cli")
+                    .contains("(1 keys against 0)", "\n# eval redis-cli")
                     .doesNotContain("\nredis-cli");
         }
     }

@@ -4,17 +4,28 @@ import static dev.lockstep.doctor.Given.info;
 import static dev.lockstep.doctor.Given.settings;
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.lockstep.topology.ShellText;
 import java.util.List;
+import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
 /** What a shell would run of the cures for facts that are hard to bring about on a server. */
 class PasteTest {
 
     private static List<String> pasted(Given given) {
-        return given.found().stream()
-                .flatMap(finding -> finding.cure().lines())
-                .filter(line -> line.startsWith("redis-cli"))
-                .map(line -> line.replaceAll("redis-cli -h 10.0.0.(\\d) -p \\d+ | &&.*", "$1 ")
+        return shortened(lines(given).filter(ShellText::isCommand));
+    }
+
+    private static List<String> offered(Given given) {
+        return shortened(lines(given).filter(ShellText::isDecision).map(ShellText::commandOf));
+    }
+
+    private static Stream<String> lines(Given given) {
+        return given.found().stream().flatMap(finding -> finding.cure().lines());
+    }
+
+    private static List<String> shortened(Stream<String> commands) {
+        return commands.map(line -> line.replaceAll("redis-cli -h 10.0.0.(\\d) -p \\d+ (-e )?| &&.*", "$1 ")
                         .strip())
                 .distinct()
                 .toList();
@@ -25,7 +36,8 @@ class PasteTest {
         Given given = Given.group()
                 .primary(info("min_slaves_good_slaves", "1"), settings("min-replicas-to-write", "2"))
                 .replica(info(), settings("min-replicas-to-write", "3"));
-        assertThat(pasted(given))
+        assertThat(pasted(given)).isEmpty();
+        assertThat(offered(given))
                 .containsExactly("1 CONFIG SET min-replicas-to-write 1", "2 CONFIG SET min-replicas-to-write 0");
     }
 
@@ -36,16 +48,76 @@ class PasteTest {
                         info("maxmemory", "1000", "maxmemory_policy", "noeviction", "used_memory", "1500"),
                         settings("appendonly", "no", "maxmemory", "1000"))
                 .replica(info(), settings("maxmemory", "1200"));
-        assertThat(pasted(given))
-                .containsExactly(
-                        "1 CONFIG SET maxmemory 3000", "2 CONFIG SET maxmemory 3000", "1 CONFIG SET appendonly yes");
+        assertThat(pasted(given)).containsExactly("1 CONFIG SET appendonly yes");
+        assertThat(offered(given)).contains("1 CONFIG SET maxmemory 3000", "2 CONFIG SET maxmemory 3000");
+    }
+
+    @Test
+    void a_cache_keeps_its_limit_and_a_replica_evicts_only_by_choice() {
+        Given given = Given.group()
+                .primary(info(), settings("maxmemory", "8000000", "maxmemory-policy", "allkeys-lru"))
+                .replica(info(), settings());
+        assertThat(pasted(given)).isEmpty();
+        assertThat(offered(given))
+                .containsExactly("2 CONFIG SET maxmemory 8000000", "2 CONFIG SET maxmemory-policy allkeys-lru");
+    }
+
+    @Test
+    void a_server_with_a_module_rewrites_its_file_only_by_choice() {
+        for (String module : List.of("search", "vectorset")) {
+            Given given = Given.group()
+                    .primary(info(), settings())
+                    .replica(info("module", "name=" + module + ",ver=1"), settings("replica-read-only", "no"));
+            assertThat(offered(given).contains("2 CONFIG REWRITE")).as(module).isEqualTo(module.equals("search"));
+            assertThat(lines(given).filter(ShellText::isCommand).anyMatch(line -> line.endsWith("REWRITE")))
+                    .as(module)
+                    .isEqualTo(module.equals("vectorset"));
+        }
+    }
+
+    @Test
+    void no_line_rewrites_a_file_while_the_append_only_file_is_written() {
+        Given given = Given.group()
+                .primary(info(), settings())
+                .replica(info("aof_rewrite_in_progress", "1"), settings("replica-read-only", "no"));
+        assertThat(given.cure("replica-writable")).containsSubsequence("until ", "done && ", "REWRITE");
+    }
+
+    @Test
+    void a_servers_words_never_begin_a_line() {
+        Given given = Given.group()
+                .primary(info("rdb_last_bgsave_status", "err"), settings("dir", "/data\nredis-cli FLUSHALL\n"));
+        assertThat(pasted(given)).containsExactly("1 BGSAVE SCHEDULE");
+    }
+
+    @Test
+    void no_sentinel_is_reset_for_a_replica_while_the_primary_or_a_sentinel_is_away() {
+        String away = "nothing listens there";
+        Given given = Given.group()
+                .primary(info("slave0", ""), settings())
+                .silentReplica(away)
+                .sentinel("")
+                .sentinel("")
+                .sentinel("");
+        assertThat(pasted(given)).isEmpty();
+        assertThat(given.cure("replica-down"))
+                .containsSubsequence(
+                        "26379 SENTINEL RESET", "sleep 30", "26380 SENTINEL RESET", "sleep 30", "26381 SENTINEL RESET");
+        assertThat(given.sentinel("", "10.0.0.1", "", away, 2).cure("replica-down"))
+                .doesNotContain("RESET");
+        assertThat(Given.group()
+                        .silentPrimary()
+                        .silentReplica(away)
+                        .sentinel("")
+                        .cure("replica-down"))
+                .doesNotContain("RESET");
     }
 
     @Test
     void a_larger_backlog_is_a_choice_where_it_counts_towards_a_limit() {
         Fields small = settings("repl-backlog-size", "1048576", "maxmemory", "64000000");
         Given given = Given.group().primary(info(), small, 1_000_000);
-        assertThat(given.cure("backlog-small")).contains("counts towards maxmemory", "\n# redis-cli");
+        assertThat(given.cure("backlog-small")).contains("counts towards maxmemory", "\n# eval redis-cli");
     }
 
     @Test

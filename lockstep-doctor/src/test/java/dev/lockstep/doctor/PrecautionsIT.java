@@ -45,7 +45,7 @@ class PrecautionsIT extends InEachSetUp {
     }
 
     private void isCured(LocalDeployment servers, String code) {
-        shell.paste(cure(servers, code));
+        shell.choose(cure(servers, code).replaceAll("(?m)^.*allkeys-lru.*$", ""));
         awaitGone(servers, code);
     }
 
@@ -130,7 +130,7 @@ class PrecautionsIT extends InEachSetUp {
     void sentinels_that_are_gone_for_good() {
         try (LocalDeployment group = start(LocalRedis.sentinel().downAfter(Patient.SOON))) {
             LocalServer last = group.sentinels().get(0);
-            shell.paste(cure(group, "sentinel-file"));
+            shell.choose(cure(group, "sentinel-file"));
             group.sentinels().stream().skip(1).forEach(LocalServer::kill);
             shell.choose(cure(group, "no-quorum"));
             assertThat((List<?>) last.command("SENTINEL", "SENTINELS", "mymaster"))
@@ -140,12 +140,26 @@ class PrecautionsIT extends InEachSetUp {
     }
 
     @Test
+    void a_replica_that_is_gone_for_good() {
+        try (LocalDeployment group = start(LocalRedis.sentinel().downAfter(NEVER))) {
+            group.replicas().get(0).kill();
+            isCured(group, "replica-down");
+            Patient.awaitHealth(setUp.uri(group));
+            await().atMost(BOUND)
+                    .untilAsserted(() -> assertThat(group.sentinels())
+                            .allSatisfy(sentinel -> assertThat(sentinel.command("INFO", "sentinel"))
+                                    .asString()
+                                    .contains("slaves=1,sentinels=3")));
+        }
+    }
+
+    @Test
     void a_slot_that_its_owner_has_forgotten() {
         try (LocalDeployment cluster = start(LocalRedis.cluster().nodeTimeout(Patient.SOON))) {
             LocalServer primary = cluster.primary(0);
             primary.command("SET", "{bar}", "paid");
             primary.command("CLUSTER", "DELSLOTS", "8");
-            shell.paste(cure(cluster, "disputed-slots"));
+            shell.choose(cure(cluster, "disputed-slots"));
             Patient.awaitHealth(setUp.uri(cluster));
             assertThat(primary.command("GET", "{bar}")).isEqualTo("paid");
         }

@@ -267,7 +267,8 @@ class RulesTest {
         assertThat(given.findings()).containsExactly("ERROR no-quorum", "WARN sentinel-down", "WARN sentinel-down");
         assertThat(given.found().get(0).cure())
                 .contains("only 1 of 3 sentinels answer", "Start those")
-                .endsWith(":\n# redis-cli -h 10.0.0.9 -p 26379 SENTINEL RESET mymaster");
+                .contains(":\n# eval redis-cli -h 10.0.0.1 -p 6379 INFO")
+                .endsWith(" -p 26379 SENTINEL RESET mymaster");
         assertThat(given.sentinel("").findings())
                 .as("that one has asked the others, and they agree")
                 .containsExactly("WARN sentinel-down", "WARN sentinel-down");

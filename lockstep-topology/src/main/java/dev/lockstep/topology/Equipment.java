@@ -32,6 +32,12 @@ public final class Equipment {
     /** Valkey lists its own scripting engine as a module. */
     private static final String BUILT_IN = "lua";
 
+    /** Redis 8 lists its own vector sets as a module. It loads them from no file. */
+    private static final String VECTOR_SETS = "vectorset";
+
+    /** The rules of a default user that nobody has declared. */
+    private static final Pattern UNDECLARED = Pattern.compile("on|nopass|~\\*|&\\*|\\+@all|alldbs");
+
     private final Map<String, User> users = new TreeMap<>();
     private final Set<String> modules = new TreeSet<>();
     private final List<String> release;
@@ -95,6 +101,23 @@ public final class Equipment {
     /** The modules that are loaded here, and not at {@code next}. */
     public List<String> modulesMissingAt(Equipment next) {
         return modules.stream().filter(name -> !next.modules.contains(name)).toList();
+    }
+
+    /** Whether it has loaded a module from a file. */
+    public boolean loadsModules() {
+        return modules.stream().anyMatch(name -> !name.equals(VECTOR_SETS));
+    }
+
+    /**
+     * Whether its users may come from declarations; true if they are not known.
+     *
+     * @param requirepass whether that setting explains a password of the default user
+     */
+    public boolean mayDeclareUsers(boolean requirepass) {
+        User only = users.size() == 1 ? users.get("default") : null;
+        return only == null
+                || !only.rights.stream().allMatch(UNDECLARED.asMatchPredicate())
+                || !(requirepass || only.logins.contains("nopass"));
     }
 
     /** A line for a shell that adds a user's passwords to those at another node, and replaces its rights there. */

@@ -58,9 +58,11 @@ record GroupState(
         return new Electorate(ids.size(), away.size(), 1 + others);
     }
 
-    /** The lines that have all sentinels forget the servers that are gone for good. */
+    /** The lines that have all sentinels forget the servers that do not answer. Only a person knows whether they are gone for good. */
     List<String> forgetting() {
-        return cli.forget(name, sentinels.stream().map(SentinelState::address).toList());
+        return cli.forget(name, sentinels.stream().map(SentinelState::address).toList(), primary).stream()
+                .map(ShellText::decision)
+                .toList();
     }
 
     /** The primary and the replicas that have a link to theirs. */

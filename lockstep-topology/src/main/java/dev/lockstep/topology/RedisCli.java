@@ -5,6 +5,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.List;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -19,6 +21,7 @@ import org.jspecify.annotations.Nullable;
 public record RedisCli(String toNode, String nodeOptions, String toSentinel, String sentinelOptions) {
 
     private static final String CALL = "redis-cli -h ";
+    private static final Pattern CONTROL = Pattern.compile("\\p{Cntrl}");
 
     /** The pause between the resets of two sentinels: the first may need that long to find the others again. */
     private static final int RESET_SECONDS = 30;
@@ -62,7 +65,20 @@ public record RedisCli(String toNode, String nodeOptions, String toSentinel, Str
 
     /** Quotes a word for a shell, if it needs quotes. */
     public static String quoted(String word) {
-        return word.matches("[\\w@%+=:,./-]+") ? word : "'" + word.replace("'", "'\\''") + "'";
+        if (word.matches("(?!=)[\\w@%+=:,./-]+")) { // zsh replaces =name by the path of a program
+            return word;
+        }
+        // A terminal acts on a control character even between quotes.
+        return "'"
+                + CONTROL.matcher(word.replace("'", "'\\''"))
+                        .replaceAll(found ->
+                                Matcher.quoteReplacement(printed(found.group().charAt(0))))
+                + "'";
+    }
+
+    /** Interrupts the quotes for a control character. A line break is lost this way: no form on one line keeps it in dash. */
+    private static String printed(char control) {
+        return "'\"$(printf '\\" + Integer.toOctalString(control) + "')\"'";
     }
 
     /** A command at a data node. */
@@ -92,7 +108,9 @@ public record RedisCli(String toNode, String nodeOptions, String toSentinel, Str
 
     /** Gives a setting of a data node the value that one of another node has, without showing it. */
     public String copySetting(NodeAddress from, String setting, NodeAddress to, String copy) {
-        return at(from, "CONFIG GET " + setting) + " | tail -n 1 | tr -d '\\n' | " + at(to, "-x CONFIG SET " + copy);
+        // Without the check of the name, a node that has died meanwhile would give the other one an empty value.
+        return at(from, "CONFIG GET " + setting) + " | (read -r name && [ \"$name\" = " + setting
+                + " ] && tr -d '\\n' | " + at(to, "-x CONFIG SET " + copy) + ")";
     }
 
     /** Has sentinels forget the servers that are gone for good, one after the other. */
@@ -103,5 +121,12 @@ public record RedisCli(String toNode, String nodeOptions, String toSentinel, Str
             lines.add(atSentinel(sentinel, "SENTINEL RESET " + quoted(name)) + pause);
         }
         return lines;
+    }
+
+    /** As {@link #forget(String, Collection)}, but each only while the primary answers: a sentinel finds the replicas through it alone. */
+    public List<String> forget(String name, Collection<NodeAddress> sentinels, NodeAddress primary) {
+        return forget(name, sentinels).stream()
+                .map(reset -> at(primary, "INFO replication") + " | grep -q role:master && " + reset)
+                .toList();
     }
 }

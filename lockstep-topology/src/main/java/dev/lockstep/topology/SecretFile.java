@@ -73,7 +73,8 @@ public final class SecretFile {
         String text = PosixFilePermissions.toString(permissions);
         if (permissions.contains(PosixFilePermission.GROUP_WRITE)
                 || permissions.contains(PosixFilePermission.OTHERS_WRITE)) {
-            throw bad("has permissions " + text + ", so others than its owner can change it; run: chmod go-w " + file);
+            throw bad("has permissions " + text + ", so others than its owner can change it; run: chmod go-w "
+                    + RedisCli.quoted(file.toString()));
         }
         if (permissions.contains(PosixFilePermission.OTHERS_READ)
                 && WARNED.add(file.toAbsolutePath().normalize())) {
@@ -82,7 +83,7 @@ public final class SecretFile {
                             + " (in Kubernetes, set defaultMode: 0440 for the volume)",
                     this,
                     text,
-                    file);
+                    RedisCli.quoted(file.toString()));
         }
     }
 

@@ -57,8 +57,7 @@ final class SuccessorCheck {
             throw SwitchoverException.refused(
                     String.join("; ", objections)
                             + ". To go on all the same, add --accept-differences (in Java: acceptDifferences)"
-                            + ". These lines fix it until that server restarts; CONFIG REWRITE, or ACL"
-                            + " SAVE with an aclfile, keeps the change",
+                            + ". These lines fix it until that server restarts, and lockstep doctor has those that last",
                     lines);
         }
     }
@@ -123,7 +122,7 @@ final class SuccessorCheck {
         if (Long.parseLong(next.settings.getOrDefault(NEEDED_REPLICAS, "0")) > replicas) {
             objections.add(next.address + " would refuse all writes: its " + NEEDED_REPLICAS + " is "
                     + next.settings.get(NEEDED_REPLICAS) + ", and it would have " + replicas);
-            lines.add(cli.at(next.address, "CONFIG SET " + NEEDED_REPLICAS + " " + replicas));
+            lines.add(ShellText.decision(cli.at(next.address, "CONFIG SET " + NEEDED_REPLICAS + " " + replicas)));
         }
         long limit = next.info.number("maxmemory", 0);
         long used = next.info.number("used_memory", 0) - next.info.number("mem_not_counted_for_evict", 0);
@@ -132,7 +131,7 @@ final class SuccessorCheck {
         if (limit > 0 && used > limit && (usual == 0 || usual > limit)) {
             objections.add(next.address + " would evict keys or refuse writes at once: it uses " + used
                     + " bytes, and its maxmemory is " + limit);
-            lines.add(cli.at(next.address, "CONFIG SET maxmemory " + usual));
+            lines.add(ShellText.decision(cli.at(next.address, "CONFIG SET maxmemory " + usual)));
         }
     }
 

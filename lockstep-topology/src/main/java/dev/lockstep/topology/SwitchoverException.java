@@ -35,9 +35,12 @@ public final class SwitchoverException extends RedisException {
      * @param reason ends with what the lines do
      */
     static SwitchoverException refused(String reason, List<String> lines) {
+        String choice = lines.stream().anyMatch(ShellText::isDecision)
+                ? ". A line with # is for you to decide, and runs without the #"
+                : "";
         return new SwitchoverException(
                 false,
-                "The switchover was refused: " + reason + ":\n  " + String.join("\n  ", lines)
+                "The switchover was refused: " + reason + choice + ":\n  " + String.join("\n  ", lines)
                         + "\nNothing was changed");
     }
 

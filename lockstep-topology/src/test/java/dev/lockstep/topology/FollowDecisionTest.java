@@ -25,8 +25,8 @@ class FollowDecisionTest {
     private static final Pattern COPY_USERS = Pattern.compile(
             "redis-cli -h (\\w) -p 1 ACL LIST \\| cut -d ' ' -f 2- \\| xargs -L 1 redis-cli -h (\\w) -p 1 ACL SETUSER");
     private static final Pattern COPY_PASSWORD = Pattern.compile(
-            "redis-cli -h (\\w) -p 1 CONFIG GET (masterauth|requirepass) \\| tail -n 1 \\| tr -d '\\\\n'"
-                    + " \\| redis-cli -h (\\w) -p 1 -x CONFIG SET masterauth");
+            "redis-cli -h (\\w) -p 1 CONFIG GET (masterauth|requirepass) \\| \\(read -r name && \\[ \"\\$name\" = \\2 \\] && tr -d '\\\\n'"
+                    + " \\| redis-cli -h (\\w) -p 1 -x CONFIG SET masterauth\\)");
     private static final Pattern SET =
             Pattern.compile("redis-cli -h (\\w) -p 1 CONFIG SET (masterauth|masteruser) (\\w+|'')");
 

@@ -268,7 +268,7 @@ class SwitchoverAdviceIT {
                         "127.0.0.1," + i + "," + String.valueOf(i).repeat(40) + ",0,mymaster,127.0.0.1,"
                                 + primary.port() + ",0");
             }
-            String[] words = {"only 3 of 7 sentinels answer", "30 s apart", "SENTINEL RESET mymaster; sleep 30\n"};
+            String[] words = {"only 3 of 7 sentinels answer", "30 s apart", "SENTINEL RESET mymaster\\; sleep 30\n"};
             until(
                     "the watcher sees it",
                     () -> Electorate.of(watched.watcher.sentinels()).count().equals("only 3 of 7 sentinels answer"));

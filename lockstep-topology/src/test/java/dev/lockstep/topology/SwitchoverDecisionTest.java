@@ -160,7 +160,7 @@ class SwitchoverDecisionTest {
                 "addressTranslation=in.c:9=HOST:PORT",
                 "replica-announce-ip");
         told.put(A, primary(C, 20)); // frozen, or its machine is gone
-        refuses(null, "replica c:1 does not answer", "redis-cli -h s -p 1 SENTINEL RESET mymaster; sleep 30");
+        refuses(null, "replica c:1 does not answer", "redis-cli -h s -p 1 SENTINEL RESET mymaster\\; sleep 30");
     }
 
     @Test
@@ -172,7 +172,7 @@ class SwitchoverDecisionTest {
                 "only 3 of 8 sentinels answer",
                 "5 of them exist no more",
                 "one sentinel after the other, 30 s apart",
-                "\n  redis-cli -h s -p 3 SENTINEL RESET mymaster\n");
+                "\n  # eval redis-cli -h a -p 1 INFO replication \\| grep -q role:master \\&\\& redis-cli -h s -p 3 SENTINEL RESET mymaster\n");
     }
 
     @Test
