@@ -12,6 +12,7 @@ import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.Trials;
 import dev.lockstep.topology.Trials.Fix;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
@@ -53,6 +54,10 @@ final class SamenessRules {
     }
 
     private static String letIn(ShardServers shard, List<Fix> fixes) {
+        List<String> withQuotes = shard.all()
+                .limit(1)
+                .flatMap(primary -> primary.equipment().usersWithQuotes().stream())
+                .toList();
         Cure cure = new Cure();
         if (fixes.stream().anyMatch(fix -> fix.kind() == Fix.Kind.USERS)) {
             cure.then("After this, every user that can log in at the primary can log in at its replicas:");
@@ -62,7 +67,7 @@ final class SamenessRules {
                     .filter(server -> server.address().equals(fix.node()))
                     .forEach(server -> cure.then(
                             switch (fix.kind()) {
-                                case USERS -> server.keepingUsers(fix.line());
+                                case USERS -> server.keepingUsers(fix.line(), withQuotes);
                                 case SETTING -> server.keeping(fix.line());
                                 case BY_HAND -> fix.line();
                             }));
@@ -133,7 +138,10 @@ final class SamenessRules {
                 .then("This adds the primary's passwords, and replaces the user's permissions with those at"
                         + " the primary:");
         users.forEach(user -> cure.then(replica.keepingUsers(
-                primary.equipment().copyUser(primary.cli(), user, primary.address(), replica.address()))));
+                primary.equipment().copyUser(primary.cli(), user, primary.address(), replica.address()),
+                primary.equipment().usersWithQuotes().stream()
+                        .filter(user::equals)
+                        .toList())));
         return cure.toString();
     }
 
@@ -190,15 +198,17 @@ final class SamenessRules {
 
     private static void memory(ObservedFacts facts, Notes notes) {
         for (ShardServers shard : facts.shards()) {
-            long most = shard.all().mapToLong(TargetSettings::limit).max().orElse(0);
             shard.all()
-                    .filter(server -> TargetSettings.limit(server) < most)
-                    .forEach(server -> notes.warn(
-                            server.where(),
-                            server.where() + " may use less memory than other servers of " + shard.where()
-                                    + ": its maxmemory is " + server.settings().text("maxmemory") + " bytes",
-                            "When it becomes the primary, it evicts keys or refuses writes that fitted before",
-                            new TargetSettings(shard).sameMemory()));
+                    .max(Comparator.comparingLong(TargetSettings::limit))
+                    .ifPresent(largest -> shard.all()
+                            .filter(server -> TargetSettings.limit(server) < TargetSettings.limit(largest))
+                            .forEach(server -> notes.warn(
+                                    server.where(),
+                                    server.where() + " may use less memory than " + largest.where()
+                                            + ": its maxmemory is "
+                                            + server.settings().text("maxmemory") + " bytes",
+                                    "As the primary it evicts keys or refuses writes that fit on the other one, so a failover changes what fits",
+                                    new TargetSettings(shard).sameMemory())));
         }
     }
 

@@ -173,14 +173,15 @@ record Server(
             return change + "\nServer " + where()
                     + " has no configuration file: after that, make this change in its start command too, or a restart undoes it";
         }
+        String byHand = "After that, make this change in the file of " + where() + " too, or a restart undoes it. ";
+        if (!equipment.usersWithQuotes().isEmpty() && writesUsersToItsFile()) {
+            return change + "\n" + byHand + "After CONFIG REWRITE it would not start, since a user of it has a quote";
+        }
         String rewrite = line("CONFIG REWRITE");
         return harmOfRewrite()
                 .map(harm -> new Cure()
                         .then(change)
-                        .choice(
-                                "After that, make this change in the file of " + where()
-                                        + " too, or a restart undoes it. Or have the server rewrite its file, " + harm,
-                                rewrite)
+                        .choice(byHand + "Or have the server rewrite its file, " + harm, rewrite)
                         .toString())
                 .orElse(change + " && " + rewrite);
     }
@@ -191,7 +192,7 @@ record Server(
         if (equipment.loadsModules()) {
             return Optional.of(twice + "a module");
         }
-        if (settings.text("aclfile").isEmpty()
+        if (writesUsersToItsFile()
                 && equipment.mayDeclareUsers(!settings.text("requirepass").isEmpty())) {
             return Optional.of(twice + "a user");
         }
@@ -200,8 +201,21 @@ record Server(
                 : Optional.empty();
     }
 
-    /** As {@link #keeping}, for a change of its users. */
-    String keepingUsers(String change) {
+    private boolean writesUsersToItsFile() {
+        return settings.text("aclfile").isEmpty() && !info.is("config_file", "");
+    }
+
+    /**
+     * As {@link #keeping}, for a change of its users.
+     *
+     * @param withQuotes those of the new users that have a quote in their name or rules
+     */
+    String keepingUsers(String change, List<String> withQuotes) {
+        if (!withQuotes.isEmpty() && writesUsersToItsFile()) {
+            return "Give " + where() + " an aclfile and ask again, or take the quotes out of these users: "
+                    + Cure.words(String.join(", ", withQuotes))
+                    + ". With them it would not start after any CONFIG REWRITE, which sentinels send too";
+        }
         return settings.text("aclfile").isEmpty() ? keeping(change) : change + " && " + line("ACL SAVE");
     }
 

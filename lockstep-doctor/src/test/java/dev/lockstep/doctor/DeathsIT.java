@@ -88,6 +88,22 @@ class DeathsIT {
     }
 
     @Test
+    void with_a_user_that_no_configuration_file_can_hold() {
+        try (LocalDeployment pair = SET_UP.start(LocalRedis.standalone().replicas(1), folder)) {
+            pair.primary().command("ACL", "SETUSER", "o'shop", "on", ">a", "+get");
+            pair.dataNodes().forEach(node -> set(node, "repl-ping-replica-period", "70"));
+            Report report = Patient.examine(pair.uri());
+
+            report.findings().stream()
+                    .filter(finding -> finding.severity() != Severity.NOTE)
+                    .forEach(finding -> shell.choose(finding.cure()));
+
+            assertThat(Patient.codes(report)).contains("users-differ", "replication-timeout-short");
+            pair.dataNodes().forEach(LocalServer::restart);
+        }
+    }
+
+    @Test
     void before_its_password_is_copied() {
         try (LocalDeployment pair = SET_UP.start(LocalRedis.standalone().replicas(1), folder)) {
             LocalServer replica = pair.replicas().get(0);

@@ -17,8 +17,20 @@ import java.util.function.Consumer;
 /** A way to break a deployment, and the code of the finding that names it. */
 enum Trouble {
     WRONG_MASTERAUTH("passwords-differ", at -> set(at.replica(), "masterauth", "other")),
-    USER_ON_PRIMARY_ONLY(
-            "users-differ", at -> at.primary().command("ACL", "SETUSER", "o'shop", "on", ">a", "~cart:\"*", "+get")),
+    USER_ON_PRIMARY_ONLY("users-differ", at -> {
+        // Only an aclfile can hold quotes.
+        boolean quotes =
+                String.valueOf(at.primary().command("CONFIG", "GET", "aclfile")).contains(".acl");
+        at.primary()
+                .command(
+                        "ACL",
+                        "SETUSER",
+                        quotes ? "o'shop" : "o;$hop!",
+                        "on",
+                        ">a",
+                        quotes ? "~cart:\"*" : "~cart:`*",
+                        "+get");
+    }),
     USER_WITH_FEWER_RIGHTS("users-differ", at -> {
         at.primary().command("ACL", "SETUSER", "jobs", "on", ">b", "~job:*", "+get", "+set");
         at.replicas().forEach(replica -> replica.command("ACL", "SETUSER", "jobs", "on", ">b", "~*", "+get"));

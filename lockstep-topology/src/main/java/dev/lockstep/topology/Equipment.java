@@ -120,6 +120,14 @@ public final class Equipment {
                 || !(requirepass || only.logins.contains("nopass"));
     }
 
+    /** The users with a quote in their name or rules. A server writes them into its configuration file, and cannot read that again. */
+    public List<String> usersWithQuotes() {
+        return users.entrySet().stream()
+                .filter(user -> (user.getKey() + user.getValue().rights).chars().anyMatch(c -> c == '\'' || c == '"'))
+                .map(Map.Entry::getKey)
+                .toList();
+    }
+
     /** A line for a shell that adds a user's passwords to those at another node, and replaces its rights there. */
     public String copyUser(RedisCli cli, String user, NodeAddress here, NodeAddress there) {
         boolean selectors =

@@ -99,8 +99,13 @@ final class SuccessorCheck {
             if (idle.contains(user)) {
                 run.warn(seen + ", but it is not connected now. lockstep doctor has the line that copies it");
             } else {
-                objections.add(seen + ", and " + use);
-                lines.add(present.equipment.copyUser(cli, user, present.address, next.address));
+                String copy = present.equipment.copyUser(cli, user, present.address, next.address);
+                boolean quote = present.equipment.usersWithQuotes().contains(user);
+                objections.add(seen + ", and " + use
+                        + (quote
+                                ? ". It has a quote: without an aclfile, a server with it does not start after CONFIG REWRITE"
+                                : ""));
+                lines.add(quote ? ShellText.decision(copy) : copy);
             }
         }
     }
