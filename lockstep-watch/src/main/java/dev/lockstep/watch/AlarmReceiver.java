@@ -2,19 +2,34 @@ package dev.lockstep.watch;
 
 import java.io.IOException;
 import java.io.OutputStream;
-import java.net.URI;
 import java.time.Duration;
+import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 
 /** A command or an address of the user's that takes alarms. */
-sealed interface AlarmReceiver {
+interface AlarmReceiver {
 
     Duration TIMEOUT = Duration.ofSeconds(30);
 
-    /** Throws an {@link IOException} that says why the receiver did not take the alarm, without a secret. */
-    void deliver(Alarm alarm) throws IOException, InterruptedException;
+    /** For people, without a secret. */
+    String name();
+
+    AlarmForm form();
+
+    /**
+     * Hands over one message.
+     *
+     * @param alarms as many as {@link AlarmForm#fit} allows
+     * @throws IOException says why the receiver did not take it, without a secret
+     */
+    void deliver(List<Alarm> alarms, long now) throws IOException, InterruptedException;
+
+    /** Whether a second attempt could do harm. */
+    default boolean triesOnce() {
+        return false;
+    }
 
     /** A line for {@code sh}. The facts are on its standard input and in variables, and never become part of the line. */
     record Command(String line) implements AlarmReceiver {
@@ -23,7 +38,23 @@ sealed interface AlarmReceiver {
         private static final int LONGEST_VARIABLE = 10_000;
 
         @Override
-        public void deliver(Alarm alarm) throws IOException, InterruptedException {
+        public String name() {
+            return "command";
+        }
+
+        @Override
+        public AlarmForm form() {
+            return AlarmForm.JSON;
+        }
+
+        @Override
+        public boolean triesOnce() {
+            return true;
+        }
+
+        @Override
+        public void deliver(List<Alarm> alarms, long now) throws IOException, InterruptedException {
+            Alarm alarm = alarms.get(0);
             ProcessBuilder builder = new ProcessBuilder("sh", "-c", line)
                     .redirectOutput(ProcessBuilder.Redirect.DISCARD)
                     .redirectError(ProcessBuilder.Redirect.INHERIT);
@@ -61,34 +92,6 @@ sealed interface AlarmReceiver {
                 input.write('\n');
             } catch (IOException unread) {
                 // The command may use the variables alone.
-            }
-        }
-    }
-
-    /** An address that gets the facts as JSON, by POST. */
-    record Address(URI uri) implements AlarmReceiver {
-
-        private static final int ATTEMPTS = 5;
-
-        @Override
-        public void deliver(Alarm alarm) throws IOException, InterruptedException {
-            for (int attempt = 1; ; attempt++) {
-                String failure;
-                boolean mayPass = true;
-                try {
-                    int status = Http.post(uri, Json.MAPPER.writeValueAsBytes(alarm), TIMEOUT);
-                    if (status / 100 == 2) {
-                        return;
-                    }
-                    failure = "status " + status;
-                    mayPass = status / 100 == 5 || status == 429;
-                } catch (IOException e) {
-                    failure = e.getClass().getSimpleName(); // its message may have the address
-                }
-                if (!mayPass || attempt == ATTEMPTS) {
-                    throw new IOException("the call to " + uri.getRawAuthority() + " ended with " + failure);
-                }
-                TimeUnit.SECONDS.sleep(1L << (attempt - 1));
             }
         }
     }

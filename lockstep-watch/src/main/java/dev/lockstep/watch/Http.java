@@ -1,14 +1,18 @@
 package dev.lockstep.watch;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.io.ByteArrayOutputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.OutputStream;
+import java.net.ConnectException;
 import java.net.HttpURLConnection;
 import java.net.SocketTimeoutException;
 import java.net.URI;
 import java.net.URISyntaxException;
 import java.time.Duration;
+import java.util.Map;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
 import org.jspecify.annotations.Nullable;
@@ -44,7 +48,7 @@ final class Http {
 
     /** Asks for a body, and reads at most its first {@link #LONGEST_BODY} bytes. The body is empty unless the status is 200. */
     static Reply get(URI uri, @Nullable String token, Duration timeout) throws IOException {
-        HttpURLConnection connection = open(uri, timeout);
+        HttpURLConnection connection = open(uri, null, timeout);
         if (token != null) {
             connection.setRequestProperty("Authorization", "Bearer " + token);
         }
@@ -53,29 +57,68 @@ final class Http {
             connection.disconnect();
             return new Reply(status, "", new byte[0]);
         }
-        return new Reply(status, "", body(connection, System.nanoTime() + timeout.toNanos()));
+        return new Reply(status, "", body(connection.getInputStream(), System.nanoTime() + timeout.toNanos()));
     }
 
-    /** Sends JSON, and returns the status. */
-    static int post(URI uri, byte[] json, Duration timeout) throws IOException {
-        HttpURLConnection connection = open(uri, timeout);
+    /**
+     * The answer to a POST.
+     *
+     * @param retryAfter the header of that name
+     */
+    record Answer(int status, String body, @Nullable String retryAfter) {}
+
+    /**
+     * Sends JSON.
+     *
+     * @throws ConnectException if nothing was sent; its cause says why
+     */
+    static Answer post(URI uri, Map<String, String> headers, byte[] json, @Nullable HttpProxy proxy, Duration timeout)
+            throws IOException {
+        HttpURLConnection connection = open(uri, proxy, timeout);
         try {
             connection.setRequestMethod("POST");
             connection.setRequestProperty("Content-Type", "application/json");
+            headers.forEach(connection::setRequestProperty);
             connection.setDoOutput(true);
             connection.setFixedLengthStreamingMode(json.length);
+            connect(connection);
             try (OutputStream out = connection.getOutputStream()) {
                 out.write(json);
             }
-            return status(connection, timeout);
+            int status = status(connection, timeout);
+            String retryAfter = connection.getHeaderField("Retry-After");
+            return new Answer(status, text(connection, status, timeout), retryAfter);
         } finally {
             connection.disconnect();
         }
     }
 
+    private static void connect(HttpURLConnection connection) throws ConnectException {
+        try {
+            connection.connect();
+        } catch (IOException e) {
+            ConnectException failure = new ConnectException();
+            failure.initCause(e);
+            throw failure;
+        }
+    }
+
+    /** Empty if the body breaks off: for some receivers the status alone says that they took the alarm. */
+    private static String text(HttpURLConnection connection, int status, Duration timeout) {
+        try {
+            InputStream in = status < HttpURLConnection.HTTP_BAD_REQUEST
+                    ? connection.getInputStream()
+                    : connection.getErrorStream();
+            return in == null ? "" : new String(body(in, System.nanoTime() + timeout.toNanos()), UTF_8).strip();
+        } catch (IOException brokenOff) {
+            return "";
+        }
+    }
+
     /** Follows no redirect, which could carry a token to another host. */
-    private static HttpURLConnection open(URI uri, Duration timeout) throws IOException {
-        HttpURLConnection connection = (HttpURLConnection) uri.toURL().openConnection();
+    private static HttpURLConnection open(URI uri, @Nullable HttpProxy proxy, Duration timeout) throws IOException {
+        HttpURLConnection connection =
+                proxy == null ? (HttpURLConnection) uri.toURL().openConnection() : proxy.open(uri);
         connection.setConnectTimeout((int) timeout.toMillis());
         connection.setReadTimeout((int) timeout.toMillis());
         connection.setInstanceFollowRedirects(false);
@@ -105,10 +148,10 @@ final class Http {
         throw timedOut();
     }
 
-    private static byte[] body(HttpURLConnection connection, long deadline) throws IOException {
+    private static byte[] body(InputStream in, long deadline) throws IOException {
         ByteArrayOutputStream body = new ByteArrayOutputStream();
         byte[] part = new byte[4096];
-        try (InputStream in = connection.getInputStream()) {
+        try (in) {
             for (int count = in.read(part); count >= 0 && body.size() < LONGEST_BODY; count = in.read(part)) {
                 body.write(part, 0, count);
                 if (System.nanoTime() - deadline > 0) {

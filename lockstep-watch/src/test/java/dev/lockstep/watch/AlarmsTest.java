@@ -1,24 +1,16 @@
 package dev.lockstep.watch;
 
 import static dev.lockstep.watch.Watching.codes;
-import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
 
-import com.sun.net.httpserver.HttpServer;
 import dev.lockstep.doctor.Severity;
-import java.io.IOException;
-import java.net.InetSocketAddress;
-import java.net.URI;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.time.Instant;
 import java.util.List;
-import java.util.Queue;
-import java.util.concurrent.ConcurrentLinkedQueue;
-import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.io.TempDir;
 
@@ -71,52 +63,16 @@ class AlarmsTest {
     }
 
     @Test
-    void anAddressIsCalledAgainOnlyIfThatMayHelp() throws IOException, InterruptedException {
-        Alarm alarm =
-                Alarm.between("x", List.of(), lastingLag(), Severity.WARN, 0).get(0);
-        Queue<Integer> statuses = new ConcurrentLinkedQueue<>(List.of(503, 204, 404));
-        List<Alarm> received = new CopyOnWriteArrayList<>();
-        HttpServer server = HttpServer.create(new InetSocketAddress("127.0.0.1", 0), 0);
-        server.createContext("/", exchange -> {
-            received.add(
-                    Json.MAPPER.readValue(new String(exchange.getRequestBody().readAllBytes(), UTF_8), Alarm.class));
-            exchange.sendResponseHeaders(statuses.remove(), -1);
-            exchange.close();
-        });
-        server.start();
-        try {
-            var address = new AlarmReceiver.Address(
-                    URI.create("http://127.0.0.1:" + server.getAddress().getPort() + "/secret"));
-            address.deliver(alarm);
-            assertThat(received).containsExactly(alarm, alarm);
-            assertThatThrownBy(() -> address.deliver(alarm))
-                    .hasMessageContaining("status 404")
-                    .hasMessageNotContaining("secret");
-            assertThat(received).hasSize(3);
-        } finally {
-            server.stop(0);
-        }
-    }
-
-    @Test
     void aCommandThatHangsAndReadsNothingOfALongAlarmCanBeEnded(@TempDir Path folder) {
         Issue issue = new Issue("code", "warn", "where", null, null, "x".repeat(200_000), "", "", Instant.EPOCH);
         Alarm alarm =
                 Alarm.between("x", List.of(), List.of(issue), Severity.WARN, 0).get(0);
         Path begun = folder.resolve("begun");
         var command = new AlarmReceiver.Command("(head -c 1; touch '" + begun + "'; exec sleep 60); true");
-        Thread thread = new Thread(() -> assertThatThrownBy(() -> command.deliver(alarm)));
+        Thread thread = new Thread(() -> assertThatThrownBy(() -> command.deliver(List.of(alarm), 0)));
         thread.start();
         await().atMost(Watching.PATIENCE).until(() -> Files.exists(begun));
         thread.interrupt();
         await().atMost(Duration.ofSeconds(20)).until(() -> !thread.isAlive());
-    }
-
-    @Test
-    void aCommandThatFailsIsCounted() {
-        Alarms alarms = new Alarms(List.of(new AlarmReceiver.Command("exit 3")));
-        Alarm.between("x", List.of(), lastingLag(), Severity.WARN, 0).forEach(alarms::raise);
-        alarms.close();
-        assertThat(alarms.failed()).isOne();
     }
 }

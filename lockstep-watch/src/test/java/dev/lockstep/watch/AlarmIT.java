@@ -1,0 +1,53 @@
+package dev.lockstep.watch;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.lockstep.doctor.Severity;
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalServer;
+import dev.lockstep.topology.Deployment;
+import java.nio.file.Path;
+import java.util.Map;
+import java.util.function.UnaryOperator;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** What receivers hear of a real failover. */
+@Tag("long")
+class AlarmIT {
+
+    @Test
+    void aChatGetsOneMessageAboutAKilledPrimaryAlsoIfItWasAwayAndWatchRestarted(@TempDir Path folder) {
+        try (LocalDeployment servers = LocalRedis.sentinel().replicas(2).start();
+                StandIn slack = new StandIn("503 away");
+                StandIn plain = new StandIn("200 ")) {
+            UnaryOperator<WatchSettings> settings = all -> all.deployment("shop", Deployment.parse(servers.uri()))
+                    .alarmOn(Severity.ERROR)
+                    .alarm("slack=" + slack.url("/"), Map.of())
+                    .alarmUrl(plain.url("/"));
+            LocalServer former = servers.primary();
+            try (Watching watch = new Watching(folder, settings)) {
+                watch.untilWhole(2);
+                former.kill();
+                watch.until(state -> state.alarms().stream()
+                        .anyMatch(each -> each.code().equals("failover") && each.problem() != null));
+            }
+            slack.calls.clear();
+            slack.answer = call -> "200 ok";
+            try (Watching watch = new Watching(folder, settings)) {
+                watch.until(state -> state.receivers().stream().allMatch(each -> each.waiting() == 0));
+            }
+            assertThat(slack.all("/text"))
+                    .singleElement()
+                    .asString()
+                    .contains(
+                            "failover at",
+                            ":" + servers.primary().port() + ", in place of",
+                            ":" + former.port(),
+                            "The outage lasted");
+            assertThat(plain.all("/finding/code")).containsOnlyOnce("failover");
+        }
+    }
+}
