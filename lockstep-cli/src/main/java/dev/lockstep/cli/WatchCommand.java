@@ -1,6 +1,5 @@
 package dev.lockstep.cli;
 
-import dev.lockstep.doctor.Severity;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.watch.Access;
 import dev.lockstep.watch.Watch;
@@ -84,27 +83,8 @@ final class WatchCommand implements Callable<Integer> {
             order = 7)
     private Path history = Path.of("lockstep-history");
 
-    @Option(
-            names = "--alarm-command",
-            paramLabel = "LINE",
-            description = "A line for sh that runs when a finding appears, and when it is gone. It gets the facts as"
-                    + " JSON on stdin, and one line in LOCKSTEP_ALARM_SUMMARY.",
-            order = 10)
-    private @Nullable String alarmCommand;
-
-    @Option(
-            names = "--alarm-url",
-            paramLabel = "URL",
-            description = "An address that gets the same JSON by POST.",
-            order = 11)
-    private @Nullable String alarmUrl;
-
-    @Option(
-            names = "--alarm-on",
-            paramLabel = "LEVEL",
-            description = "The least severity that raises an alarm: note, warn or error. Default: warn.",
-            order = 12)
-    private Severity alarmOn = Severity.WARN;
+    @Mixin
+    private final AlarmOptions alarms = new AlarmOptions();
 
     @Option(
             names = "--listen",
@@ -129,9 +109,12 @@ final class WatchCommand implements Callable<Integer> {
         Logging.asService();
         WatchSettings settings;
         try {
-            settings = settings();
+            settings = alarms.isTest() ? alarms.addTo(new WatchSettings(Access.of("0", null), history)) : settings();
         } catch (IllegalArgumentException e) {
             throw common.misuse(e);
+        }
+        if (alarms.isTest()) {
+            return (Watch.testAlarm(settings, output::line) ? ExitCode.OK : ExitCode.FAILURE).code();
         }
         return StopSignal.stops(ExitCode.OK, () -> {
             try (Watch watch = Watch.start(settings)) {
@@ -146,7 +129,7 @@ final class WatchCommand implements Callable<Integer> {
         if (deployments.isEmpty() && copies.isEmpty() && backups.isEmpty()) {
             throw new IllegalArgumentException("Nothing to watch. Name a deployment, such as redis://127.0.0.1:6379");
         }
-        WatchSettings settings = new WatchSettings(Access.of(listen, token.read()), history).alarmOn(alarmOn);
+        WatchSettings settings = alarms.addTo(new WatchSettings(Access.of(listen, token.read()), history));
         for (String text : deployments) {
             Named named = Named.uri(text);
             settings.deployment(named.name(), Deployment.parse(named.value(), System.getenv()));
@@ -167,9 +150,6 @@ final class WatchCommand implements Callable<Integer> {
         if (copyLag != null) {
             settings.copyLag(copyLag);
         }
-        if (alarmCommand != null) {
-            settings.alarmCommand(alarmCommand);
-        }
-        return alarmUrl == null ? settings : settings.alarmUrl(alarmUrl);
+        return settings;
     }
 }

@@ -306,6 +306,15 @@ final class FollowedDeployment {
         return waits;
     }
 
+    /** The new events whose figures are final, or all new ones if watch ends. */
+    List<Event> takeEvents(boolean ending) {
+        return history.takeUntold(event -> ending || changes.values().stream().noneMatch(shard -> shard.measures(event)));
+    }
+
+    String label(String shard) {
+        return shards.stream().filter(each -> each.name().equals(shard)).map(ShardState::label).findFirst().orElse(shard);
+    }
+
     int servers() {
         return shards.stream().mapToInt(shard -> shard.nodes().size()).sum();
     }

@@ -15,6 +15,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.function.Predicate;
 import java.util.stream.Collectors;
 
 /** The past of one deployment: the states of its nodes, its events, its lag and its data. Bounded by time and by count. Thread-safe. */
@@ -77,6 +78,7 @@ final class History {
     private final Map<String, Span> open = new HashMap<>();
     private final List<Event> events;
     private final Map<Range, Deque<Lag>> lag = new EnumMap<>(Range.class);
+    private final List<Event> untold = new ArrayList<>();
     private Totals totals = Totals.NONE;
     private long eventChanges;
 
@@ -144,14 +146,23 @@ final class History {
 
     synchronized void add(Event event) {
         events.add(event);
+        untold.add(event);
         events.sort(Comparator.comparing(Event::at));
         totals = totals.and(event);
         eventChanges++;
     }
 
     synchronized void replace(Event before, Event after) {
+        untold.replaceAll(event -> event.equals(before) ? after : event);
         events.replaceAll(event -> event.equals(before) ? after : event);
         eventChanges++;
+    }
+
+    /** The new events that are ready. Each is returned once. */
+    synchronized List<Event> takeUntold(Predicate<Event> ready) {
+        List<Event> taken = untold.stream().filter(ready).toList();
+        untold.removeAll(taken);
+        return taken;
     }
 
     synchronized void outage(long millis) {

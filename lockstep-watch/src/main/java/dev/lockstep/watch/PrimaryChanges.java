@@ -202,6 +202,11 @@ final class PrimaryChanges {
         return wasCut ? noticed : Math.min(noticed, ofPrimary.whenAt(lastOffset));
     }
 
+    /** Whether the figures of this event may still change. */
+    boolean measures(Event event) {
+        return unwritten != null && unwritten.event.equals(event);
+    }
+
     /** Ends the outage of a failover at the first write. Returns the primary to ask again soon, or null if none is awaited. */
     @Nullable
     NodeAddress awaitWrite(long now) {

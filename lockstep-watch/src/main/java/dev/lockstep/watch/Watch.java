@@ -2,7 +2,6 @@ package dev.lockstep.watch;
 
 import dev.lockstep.doctor.Acceptance;
 import dev.lockstep.doctor.Observatory;
-import dev.lockstep.doctor.Severity;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Topology;
 import dev.lockstep.watch.HistoryStore.Stored;
@@ -26,6 +25,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledThreadPoolExecutor;
 import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
+import java.util.function.Consumer;
 import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.stream.Stream;
@@ -55,7 +55,6 @@ public final class Watch implements AutoCloseable {
     private static final long SECONDS_TO_END = 5;
 
     private final Clock clock = Clock.systemUTC();
-    private final Severity alarmOn;
     private final List<Acceptance> acceptances;
     private final HistoryStore store;
     private final Saver saver;
@@ -82,10 +81,9 @@ public final class Watch implements AutoCloseable {
         Map<String, Stored> stored = new HashMap<>();
         settings.names().forEach(name -> stored.put(name, store.load(name)));
         this.store = store;
-        this.alarmOn = settings.alarmOn;
         this.acceptances = List.copyOf(settings.acceptances);
         this.saver = new Saver(store);
-        this.alarms = new Alarms(settings.receivers);
+        this.alarms = new Alarms(settings.receivers, settings.names(), settings.alarmOn, settings.history, clock);
         this.board = new Board(state(List.of(), List.of(), List.of(), clock.millis()), clock, alarms::failed);
         this.server = new WebServer(settings.access, board.routes());
         this.observatory = new Observatory();
@@ -128,6 +126,15 @@ public final class Watch implements AutoCloseable {
         return Stream.concat(
                         Stream.of(Loss.CODE, ReplicaRules.LAGGING, Examiner.NOT_EXAMINED), CopyRules.CODES.stream())
                 .toList();
+    }
+
+    /**
+     * Sends a test alarm to each receiver, and returns whether all took it. It uses neither the history nor the address of the page.
+     *
+     * @param lines gets a line about each receiver
+     */
+    public static boolean testAlarm(WatchSettings settings, Consumer<String> lines) throws InterruptedException {
+        return Alarms.test(settings.receivers, Clock.systemUTC(), lines);
     }
 
     /** The address of the page. */
@@ -210,6 +217,9 @@ public final class Watch implements AutoCloseable {
     private void publish() {
         willPublish = false;
         long now = clock.millis();
+        for (FollowedDeployment each : deployments.keySet()) {
+            each.takeEvents(thread.isShutdown()).forEach(event -> alarms.event(each.name, event, each.label(event.shard()), now));
+        }
         List<DeploymentState> states = new ArrayList<>();
         deployments.forEach((each, examiner) -> states.add(each.state(
                 tell(each.name, each.issues(examiner, now), each.news(), () -> each.stored(examiner), now), examiner)));
@@ -235,9 +245,8 @@ public final class Watch implements AutoCloseable {
     private Verdict tell(String name, List<Issue> issues, Object news, Supplier<Stored> content, long now) {
         Verdict verdict = Verdict.of(name, issues, acceptances, now);
         List<Issue> before = Objects.requireNonNull(told.put(name, verdict.findings()));
-        if (!verdict.findings().equals(before)) {
-            Alarm.between(name, before, verdict.findings(), alarmOn, now).forEach(alarms::raise);
-        }
+        List<Issue> accepted = verdict.accepted().stream().map(WatchState.Accepted::finding).toList();
+        alarms.findings(name, before, verdict.findings(), accepted, now);
         List<List<String>> identities = issues.stream().map(Issue::identity).toList();
         saver.offer(
                 name,
@@ -257,6 +266,7 @@ public final class Watch implements AutoCloseable {
                 .max()
                 .orElse(0);
         String version = Objects.requireNonNullElse(Watch.class.getPackage().getImplementationVersion(), "");
+        AlarmView sent = alarms.view();
         return new WatchState(
                 1,
                 version,
@@ -264,7 +274,7 @@ public final class Watch implements AutoCloseable {
                 Issue.health(worst),
                 worstFirst(states, DeploymentState::findings),
                 worstFirst(views, CopyView::findings),
-                worstFirst(folders, BackupView::findings));
+                worstFirst(folders, BackupView::findings), sent.alarms(), sent.receivers());
     }
 
     private static <T> List<T> worstFirst(List<T> all, Function<T, List<Issue>> findings) {
@@ -295,8 +305,8 @@ public final class Watch implements AutoCloseable {
         Threads.awaitEnd(askers, SECONDS_TO_END);
         publish();
         saver.close();
-        store.close();
         observatory.close();
         alarms.close();
+        store.close();
     }
 }

@@ -48,6 +48,7 @@ final class WatchMeters {
             entry("backup.age.seconds", "The age of the backup's last sound moment"),
             entry("backup.upload.age.seconds", "The age of the last moment that the uploaded copy can restore"),
             entry("backup.size.bytes", "The size of the backup's files"),
+            entry("alarms.waiting", "Alarms that a receiver has not taken yet"),
             entry("alarms.failed", "Alarms that a receiver did not take"));
 
     private final MeterRegistry registry;
@@ -61,6 +62,8 @@ final class WatchMeters {
         state.deployments().forEach(meters::add);
         state.copies().forEach(meters::add);
         state.backups().forEach(backup -> meters.add(backup, state.at()));
+        state.receivers()
+                .forEach(each -> meters.gauge("alarms.waiting", Tags.of("receiver", each.name()), each.waiting()));
         meters.counter("alarms.failed", Tags.empty(), failedAlarms);
     }
 

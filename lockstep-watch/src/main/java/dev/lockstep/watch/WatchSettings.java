@@ -116,7 +116,18 @@ public final class WatchSettings {
 
     /** Posts each alarm to this URL. */
     public WatchSettings alarmUrl(String url) {
-        receivers.add(new AlarmReceiver.Address(Http.address(url, "The address for alarms")));
+        receivers.add(AlarmAddress.plain(url));
+        return this;
+    }
+
+    /**
+     * Sends alarms to a service in its own form.
+     *
+     * @param receiver as after {@code --alarm}, such as {@code slack=file:/etc/lockstep/slack-url}
+     * @param environment has the variables that it names, and those of a proxy
+     */
+    public WatchSettings alarm(String receiver, Map<String, String> environment) {
+        receivers.add(AlarmAddress.parse(receiver, environment));
         return this;
     }
 

@@ -16,7 +16,9 @@ record WatchState(
         String health,
         List<DeploymentState> deployments,
         List<CopyView> copies,
-        List<BackupView> backups) {
+        List<BackupView> backups,
+        List<AlarmView.Delivery> alarms,
+        List<AlarmView.Receiver> receivers) {
 
     /** One deployment. */
     record DeploymentState(
