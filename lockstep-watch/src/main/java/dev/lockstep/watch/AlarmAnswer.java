@@ -64,7 +64,7 @@ final class AlarmAnswer {
                 !json.has("errmsg")
                         || Set.of(0L, 200L).contains(json.path("errcode").asLong(0));
             case SLACK ->
-                answer.body().equals("ok") || first(json, "ok", "success").asBoolean(false);
+                answer.body().matches("(ok)?") || first(json, "ok", "success").asBoolean(false);
             case DINGTALK, FEISHU, WECOM -> code.asString("").equals("0");
             case PAGERDUTY -> answer.status() == 202;
             case ALERTMANAGER -> !answer.body().startsWith("<"); // a page of a proxy, such as its login

@@ -228,9 +228,12 @@ final class Folding {
     private static boolean explains(Change change, Held each) {
         Issue issue = each.issue;
         String former = change.event.former();
+        // A sentinel cuts the connections of each replica that it points to the new primary.
+        boolean blinked = each.ended != null && each.ended - each.since < AWAITS_EXAMINATION;
         return concerns(change.event, issue)
                 && each.since - change.at < (isUrgent(issue) || former == null ? AWAITS_EXAMINATION : AFTERMATH)
-                && (!issue.code().equals(REPLICA_DOWN) || (former != null && former.equals(issue.server())));
+                && (!issue.code().equals(REPLICA_DOWN)
+                        || (former != null && (blinked || former.equals(issue.server()))));
     }
 
     private Stream<Held> outagesOf(Event event) {

@@ -51,6 +51,7 @@ class FoldingTest {
     void aQuickFailoverIsOneMessageAlsoIfItsEventComesLate() {
         until(3, NO_PRIMARY, BEHIND);
         until(4, NO_PRIMARY, BEHIND, warning("sentinel-doubts", "s:1"), error("writes-refused", "new:1"));
+        until(6, FORMER, warning("replica-down", "third:1"));
         until(14, FORMER);
         happens(Findings.failover(4_000));
         until(100, FORMER);
