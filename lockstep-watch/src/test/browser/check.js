@@ -2,12 +2,12 @@
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { chromium } from 'playwright-core';
 import { faults, look, open } from './looks.js';
-import { freePort, lockstep, send, serve, stopAll, until, up, writer } from './processes.js';
+import { freePort, link, lockstep, send, serve, stopAll, until, up, writer } from './processes.js';
 
 const RATE = 300;
 const shots = process.argv[2];
@@ -15,6 +15,7 @@ const scratch = mkdtempSync(`${tmpdir()}/lockstep-page-`);
 const addressOf = server => `${server.host}:${server.port}`;
 const markup = what => `<u>${what}</u><script>alert(1)</script>&amp;`;
 const shows = (page, selector, hasText) => page.locator(selector, { hasText }).first().waitFor({ timeout: 90_000 });
+const sets = (prefix, length) => Array.from({ length }, (_, i) => ['SET', prefix + i, i]);
 let browser;
 
 async function startWatch(history, ...subjects) {
@@ -51,7 +52,7 @@ async function thePrimaryIsKilled(page, primary, writes) {
     await shows(page, '.node[data-state=primary]', addressOf(successor));
     await shows(page, '.node[data-state=no-answer]', addressOf(primary));
     await shows(page, '.in-words', 'no answer');
-    await shows(page, '.scroller .flag circle');
+    await shows(page, '.picture .flag circle');
     assert.equal(await page.locator('.node[data-state=primary]').count(), 1);
     assert.deepEqual(await page.evaluate(() => [document.activeElement === window.focused, String(getSelection())]), [true, selected]);
     console.log(`The page showed the failover ${(await page.evaluate('shownAt')) - wroteAt} ms after the new primary's first write`);
@@ -87,10 +88,81 @@ async function namesStayText(sentinels, target, copyUrl) {
         await route.fulfill({ body: body.replaceAll('127.0.0.1', markup('host')), contentType: 'application/json' });
     });
     await shows(page, '.node', markup('host'));
-    await shows(page, '.lanes', markup('host'));
+    await shows(page, '.picture .name', markup('host'));
     await look(page, shots, 'markup');
     assert.equal(await page.locator('body u, body script').count(), 0, 'a name became markup');
     await page.unrouteAll({ behavior: 'wait' });
+    await page.close();
+    await stop();
+}
+
+async function whatAFailoverKeptIsLost(page, primary) {
+    await shows(page, '[data-kind=failover]', 'nothing written before');
+    await send(primary, ['FLUSHALL']);
+    await shows(page, '#losses', '501 keys');
+    await shows(page, '[data-kind=data-lost]', '501 keys before');
+    assert.doesNotMatch(await page.textContent('#page'), /nothing written before/);
+}
+
+/** A watch that has stalled goes on to serve its last state. */
+async function anOldStateIsNotGreen(url) {
+    const page = await open(browser, 'about:blank');
+    const state = await (await fetch(new URL('api/v1/state', url))).text();
+    await page.route('**/api/v1/state', route => route.fulfill({ body: state, contentType: 'application/json' }));
+    await page.goto(url);
+    await shows(page, '#name');
+    assert.equal(JSON.parse(state).health, 'ok');
+    assert.equal(await page.locator('h1[data-health=waiting]').count(), 1);
+    assert.equal(await page.locator('.badge[data-health=ok], .tile[data-health=ok]').count(), 0);
+    await page.close();
+}
+
+/** A replica lags, and catches up while no receiver takes alarms. Then a shard of another deployment is flushed. */
+async function lagAlarmsAndLoss(shop) {
+    const sessions = await up('cluster');
+    const [primary, replica] = ['primary', 'replica'].map(role => shop.dataNodes.find(server => server.role === role));
+    const slow = await link(primary);
+    await send(primary, ['CONFIG', 'SET', 'maxmemory', '8000000'], ...sets('cart:', 10_000));
+    await send(replica, ['CONFIG', 'SET', 'maxmemory', '8000000'], ['REPLICAOF', '127.0.0.1', slow.port]);
+    await Promise.all(sessions.dataNodes.map(server => send(server, ...sets('session:', 6000))));
+    const writes = writer([primary]);
+    const refusal = `${scratch}/refuse`;
+    const receiver = await serve((_, response) => response.writeHead(existsSync(refusal) ? 503 : 200).end());
+    const { page, stop } = await startWatch('data', `shop=${shop.uri}`, `sessions=${sessions.uri}`, '--replica-lag', '3s',
+        '--alarm', `json=http://${receiver}/`, '--alarm-command', `test ! -e ${refusal}`, '--accept', 'shop=one-host');
+    await page.locator('.tile', { hasText: 'shop' }).click();
+    await shows(page, 'h1[data-health=ok]');
+    await anOldStateIsNotGreen(page.url());
+    await shows(page, '.accepted [data-code=one-host]', 'Accepted for good');
+    await shows(page, '.shard .figures', /Keys10,00\d.*MBof 8 MBWrites\/s[1-9]/);
+
+    slow.hold();
+    await shows(page, '[data-code=replica-lagging]', addressOf(replica));
+    await shows(page, '#alarms [data-outcome=sent]', 'replica-lagging');
+    await look(page, shots, 'lagging-replica');
+
+    writeFileSync(refusal, '');
+    slow.release();
+    await shows(page, 'h1[data-health=warn]', 'Alarms do not arrive');
+    await shows(page, '#unheard', '503');
+    await shows(page, '#alarms [data-outcome=waiting]', '503');
+    await shows(page, '#alarms [data-outcome=failed]', 'exit code 1');
+    await look(page, shots, 'failed-alarm');
+    rmSync(refusal);
+
+    const flushed = sessions.dataNodes.find(server => server.role === 'primary');
+    const before = Number((await send(flushed, ['DBSIZE'])).slice(1)).toLocaleString('en');
+    await send(flushed, ['FLUSHALL']);
+    await shows(page, 'h1[data-health=error]', 'Data was lost');
+    await shows(page, '#losses', new RegExp(`sessions · slots \\d+-\\d+.*${before} keys became 0`)); // while another deployment is shown
+    await page.locator('.tile', { hasText: 'sessions' }).click();
+    await shows(page, '.picture .flag[data-lost] text', 'data lost');
+    await page.locator('#unheard').waitFor({ state: 'detached', timeout: 90_000 });
+    await look(page, shots, 'lost-data');
+    assert.equal(await page.locator('.lane').count(), sessions.dataNodes.length);
+    await page.selectOption('#shard', { index: 1 });
+    assert.equal(await page.locator('.lane').count(), sessions.dataNodes.length / 3);
+    writes.stop();
     await page.close();
     await stop();
 }
@@ -111,7 +183,10 @@ async function aBackupStops(source) {
     await stop();
 }
 
-/** The proxy serves watch under a path. Behind it, a copy makes its full copy, and then watch gets another token. */
+/**
+ * The proxy serves watch under a path, which the reader types without its last slash.
+ * Behind it, a copy makes its full copy, and then watch gets another token.
+ */
 async function behindAProxyWithAToken() {
     const token = randomBytes(16).toString('hex');
     writeFileSync(`${scratch}/token`, token);
@@ -122,12 +197,17 @@ async function behindAProxyWithAToken() {
     const target = await watch.prints(/http:\/\/\S+\//);
     let changed = {};
     const proxy = await serve(({ url, headers }, response) => {
+        if (!url.startsWith('/tools/watch')) {
+            response.writeHead(404).end();
+            return;
+        }
         const pass = answer => answer.pipe(response.writeHead(answer.statusCode, answer.headers));
-        get(target + url.replace('/tools/watch/', ''), { headers: { ...headers, ...changed } }, pass).on('error', () => response.destroy());
+        get(target + url.replace(/^\/tools\/watch\/?/, ''), { headers: { ...headers, ...changed } }, pass).on('error', () => response.destroy());
     });
-    const page = await open(browser, `http://me:${token}@${proxy}/tools/watch/`);
+    const page = await open(browser, `http://me:${token}@${proxy}/tools/watch`);
     await shows(page, '#copies .badge', 'Not in step yet');
     await shows(page, 'h1', 'A copy is not in step yet');
+    await shows(page, '#alarms', 'No receiver is set');
     await look(page, shots, 'full-copy');
     page.removeAllListeners('console');
     changed = { authorization: 'Bearer another' };
@@ -159,6 +239,7 @@ async function check() {
     const successor = await thePrimaryIsKilled(page, primary, writes);
     await aReplicaDies(page, shop.dataNodes.find(server => server !== primary && server !== successor));
     await namesStayText(shop.sentinels, standby, copyUrl);
+    await whatAFailoverKeptIsLost(page, successor);
 
     writes.stop();
     await shop.stop();
@@ -173,6 +254,7 @@ async function check() {
     await look(page, shots, 'no-watch');
     await behindAProxyWithAToken();
     await aBackupStops(standby);
+    await lagAlarmsAndLoss(standby);
     assert.equal(faults.length, 0, 'the looks have faults');
 }
 

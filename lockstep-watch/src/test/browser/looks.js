@@ -27,6 +27,7 @@ export async function look(page, folder, state) {
                 await page.screenshot({ path: `${folder}/${name}.png`, fullPage: true });
                 faults.push(...(await page.evaluate(inspect)).map(fault => `${name}: ${fault}`));
             }
+            faults.push(...(await page.evaluate(readAll)).map(fault => `${state}-${lang}-${width}: ${fault}`));
         }
     }
     console.log(`${state}: ${await page.textContent('h1')}`);
@@ -35,12 +36,48 @@ export async function look(page, folder, state) {
 /** Runs in the browser. */
 async function inspect() {
     const root = document.documentElement;
-    const scroller = document.querySelector('.scroller');
+    const picture = document.querySelector('.picture')?.getBoundingClientRect();
     const { violations } = await window.axe.run({ resultTypes: ['violations'], preload: false });
     return [
         ...violations.filter(each => ['serious', 'critical'].includes(each.impact)).map(each => `${each.id} at ${each.nodes[0].html}`),
         root.scrollWidth > root.clientWidth && 'the page overflows sideways',
-        scroller?.firstChild.getBoundingClientRect().right > scroller?.getBoundingClientRect().right + 1 && 'the newest end is hidden',
+        root.clientWidth < 640 && picture?.top + scrollY > 1.25 * innerHeight && 'the picture comes only after a long scroll',
         document.body.innerText.match(/undefined|NaN|\[object|Invalid Date/)?.[0],
     ].filter(Boolean);
+}
+
+/** Runs in the browser. Unfolds everything, and finds the texts that are cut off, and those that are English on the Chinese page. */
+async function readAll() {
+    const unfolded = [];
+    for (let folded; (folded = [...document.querySelectorAll('details:not([open])')]).length > 0; unfolded.push(...folded)) {
+        await Promise.all(folded.map(details => new Promise(resolve => Object.assign(details, { ontoggle: resolve, open: true }))));
+    }
+    const isCut = text => {
+        const range = new Range();
+        range.selectNode(text);
+        const own = range.getBoundingClientRect();
+        for (let box = text.parentElement; box && own.width > 0; box = box.parentElement) {
+            const { left, right, top, bottom } = box.getBoundingClientRect();
+            const holds = box.matches('.panel, body') || getComputedStyle(box).overflow !== 'visible';
+            if (holds && (own.left < left - 1 || own.right > right + 1 || own.top < top - 1 || own.bottom > bottom + 1)) {
+                return true;
+            }
+        }
+        return /…$/.test(text.data);
+    };
+    const commandsAndSettings = /lockstep (watch|backup|verify)|appendonly no|client list/g;
+    const english = /\b[A-Za-z][a-z]+ [a-z]{2,}\b|\d (s|ms|keys?|bytes)\b|\b(slots?|shard|replica|primary|sentinel) \d/;
+    const isEnglish = text => english.test(text.data.replace(commandsAndSettings, ''));
+    const found = [];
+    const walker = document.createTreeWalker(document.getElementById('page'), NodeFilter.SHOW_TEXT);
+    for (let text; (text = walker.nextNode()); ) {
+        if (!text.parentElement.closest('.unseen, thead, title') && isCut(text)) {
+            found.push(`cut off: ${text.data}`);
+        }
+        if (document.documentElement.lang !== 'en' && !text.parentElement.closest('code') && isEnglish(text)) {
+            found.push(`English: ${text.data}`);
+        }
+    }
+    unfolded.forEach(details => (details.open = false));
+    return found;
 }

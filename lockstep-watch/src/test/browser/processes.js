@@ -75,6 +75,22 @@ export async function serve(answer) {
     return `127.0.0.1:${server.address().port}`;
 }
 
+/** A link to a server, on which the answers can be held back. */
+export async function link(server) {
+    const pairs = new Map();
+    const relay = createServer(near => {
+        const far = connect(server.port, server.host).unref();
+        pairs.set(far, near.unref());
+        near.on('error', () => far.destroy()).pipe(far).on('error', () => near.destroy()).pipe(near);
+    }).listen(0, '127.0.0.1').unref();
+    await once(relay, 'listening');
+    return {
+        port: relay.address().port,
+        hold: () => pairs.forEach((near, far) => far.unpipe(near)),
+        release: () => pairs.forEach((near, far) => far.pipe(near)),
+    };
+}
+
 /** Real servers, as `up --json` describes them. */
 export async function up(...words) {
     const command = lockstep('up', ...words, '--port', `${await freePort()}`, '--json');

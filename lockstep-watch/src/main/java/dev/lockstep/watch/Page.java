@@ -1,8 +1,13 @@
 package dev.lockstep.watch;
 
+import static java.nio.charset.StandardCharsets.UTF_8;
+
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.UncheckedIOException;
+import java.security.MessageDigest;
+import java.security.NoSuchAlgorithmException;
+import java.util.Base64;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
@@ -12,10 +17,11 @@ import java.util.Objects;
 final class Page {
 
     static final List<String> FILES = List.of(
+            "alarms.js",
             "backups.js",
             "choices.js",
-            "codes-zh.js",
             "copies.js",
+            "curves.js",
             "deployments.js",
             "dom.js",
             "events.js",
@@ -26,13 +32,22 @@ final class Page {
             "page.js",
             "parts.js",
             "picture.js",
+            "sentences.js",
             "servers.js",
             "words-en.js",
             "words-zh.js",
-            "words.js");
+            "words.js",
+            "zh-doctor.js",
+            "zh-sentinels.js",
+            "zh-sources.js",
+            "zh-watch.js");
 
     private static final Map<String, String> TYPES =
             Map.of("html", "text/html", "css", "text/css", "js", "text/javascript", "svg", "image/svg+xml");
+
+    /** What a browser may load and run: these files, and the script in index.html that names them. */
+    static final String POLICY =
+            "default-src 'self'; script-src 'self' '" + hashOfScript() + "'; base-uri 'none'; form-action 'none'";
 
     private Page() {}
 
@@ -42,6 +57,18 @@ final class Page {
         routes.put("/", query -> read("index.html"));
         FILES.forEach(file -> routes.put("/" + file, query -> read(file)));
         return routes;
+    }
+
+    /** A browser takes each CR LF for an LF before it compares the hash. */
+    private static String hashOfScript() {
+        String page = new String(read("index.html").body(), UTF_8).replace("\r\n", "\n");
+        String script = page.substring(page.indexOf("<script>") + "<script>".length(), page.indexOf("</script>"));
+        try {
+            byte[] hash = MessageDigest.getInstance("SHA-256").digest(script.getBytes(UTF_8));
+            return "sha256-" + Base64.getEncoder().encodeToString(hash);
+        } catch (NoSuchAlgorithmException e) {
+            throw new IllegalStateException("Every Java has SHA-256", e);
+        }
     }
 
     private static Reply read(String file) {

@@ -86,7 +86,7 @@ final class WebServer implements AutoCloseable {
             headers.set("Content-Type", reply.type());
             headers.set("Cache-Control", "no-store");
             headers.set("X-Content-Type-Options", "nosniff");
-            headers.set("Content-Security-Policy", "default-src 'self'; base-uri 'none'; form-action 'none'");
+            headers.set("Content-Security-Policy", Page.POLICY);
             if (exchange.getRequestMethod().equals("HEAD")) {
                 exchange.sendResponseHeaders(reply.status(), -1);
             } else {

@@ -30,19 +30,6 @@ class PageWordsTest {
     }
 
     @Test
-    void each_code_has_a_chinese_headline_and_cost() throws IOException {
-        String doctor = sources(Path.of("../lockstep-doctor/src/main/java"));
-        Set<String> codes = found("Rule\\.(?:of|now)\\(\\s*\"([a-z-]+)\"", doctor);
-        assertThat(codes).contains("no-primary");
-        codes.addAll(found("\"(no-backup|backup-[a-z]+)\"", doctor));
-        codes.addAll(found("\"(copy-[a-z-]+)\"", sources(Path.of("src/main/java"))));
-
-        String chinese = Files.readString(PAGE.resolve("codes-zh.js"));
-
-        assertThat(found("'([a-z-]+)': \\['[^']+', '[^']+'],", chinese)).containsAll(codes);
-    }
-
-    @Test
     void no_script_turns_text_into_markup() throws IOException {
         assertThat(found("((?:inner|outer|Adjacent|set)HTML|document\\.write|DOMParser)", sources(PAGE)))
                 .isEmpty();

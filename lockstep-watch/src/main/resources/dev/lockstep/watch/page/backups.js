@@ -1,7 +1,7 @@
 // The folders of `lockstep backup`: the last sound moment, its age, and how far back each reaches.
 
 import { h } from './dom.js';
-import { problems } from './findings.js';
+import { accepted, problems } from './findings.js';
 import { badge, figure, healthOf } from './parts.js';
 import { bytes, duration, number, say, time } from './words.js';
 
@@ -14,7 +14,8 @@ export function backupList(backups, now) {
                 backup.deployment && h('span', {}, say('backup.of'), ' ', h('code', {}, backup.deployment)),
                 h('span', {}, say('backup.in'), ' ', h('code', {}, backup.folder))),
             backup.deployment && h('dl', { class: 'figures' }, figures(backup, now)),
-            problems(backup))));
+            problems(backup),
+            accepted(backup))));
 }
 
 function figures(backup, now) {

@@ -10,6 +10,7 @@ export function choices() {
     const preferred = navigator.languages.map(tag => tag.split('-')[0]).find(each => LANGUAGES.includes(each));
     return {
         deployment: query.get('deployment'),
+        shard: query.get('shard') || null,
         range: oneOf('range', RANGES, '1h'),
         lang: oneOf('lang', LANGUAGES, preferred ?? 'en'),
         theme: oneOf('theme', THEMES, 'auto'),
@@ -18,7 +19,14 @@ export function choices() {
 
 /** The relative URL of this page with other choices. */
 export function linkTo(changes) {
-    return `?${new URLSearchParams({ ...Object.fromEntries(new URLSearchParams(location.search)), ...changes })}`;
+    const all = Object.entries({ ...Object.fromEntries(new URLSearchParams(location.search)), ...changes });
+    return `?${new URLSearchParams(all.filter(([, value]) => value))}`;
+}
+
+/** Makes choices for which there is no link. */
+export function choose(changes) {
+    history.pushState(null, '', linkTo(changes));
+    dispatchEvent(new PopStateEvent('popstate'));
 }
 
 /** Calls back when a choice changes. A link to other choices does not load the page again. */

@@ -1,9 +1,9 @@
 // The running copies of `lockstep sync`: phase, rate, lag and last comparison.
 
 import { h } from './dom.js';
-import { notes, problems } from './findings.js';
+import { accepted, notes, problems } from './findings.js';
 import { badge, figure, healthOf } from './parts.js';
-import { bytes, duration, named, say, time } from './words.js';
+import { bytes, duration, named, prose, say, time } from './words.js';
 
 export function copyList(copies) {
     return copies.length > 0 && h('section', { key: 'copies', id: 'copies', class: 'part' },
@@ -13,6 +13,7 @@ export function copyList(copies) {
             h('p', { class: 'about' }, ends(copy)),
             h('dl', { class: 'figures' }, figures(copy)),
             problems(copy),
+            accepted(copy),
             notes(copy))));
 }
 
@@ -51,5 +52,5 @@ function comparison({ at, verdict, keys, different, example }) {
     return figure('copy.comparison', named('verdict', verdict),
         time(at),
         !failed && say('copy.compared', { n: keys, different }),
-        example && (failed ? h('span', { lang: 'en' }, example) : say('copy.example', { key: example })));
+        example && (failed ? prose(example) : say('copy.example', { key: example })));
 }

@@ -1,15 +1,16 @@
 // The overview of all deployments, and the chosen one in detail.
 
-import { RANGES, linkTo } from './choices.js';
+import { RANGES, choose, linkTo } from './choices.js';
 import { fold, h } from './dom.js';
-import { costsOf, eventList, eventsOf } from './events.js';
-import { headline, notes, problems } from './findings.js';
-import { badge, badness, firstAndFolded, healthOf, problemsOf, sign, switcher } from './parts.js';
+import { eventList, eventsOf } from './events.js';
+import { accepted, notes, point, problems } from './findings.js';
+import { badge, badness, firstAndFolded, groupedBy, healthOf, isLoss, narrow, problemsOf, sign, switcher } from './parts.js';
 import { picture } from './picture.js';
 import { servers, shardsOf } from './servers.js';
-import { duration, listed, named, say, time } from './words.js';
+import { duration, listed, named, prose, say, time } from './words.js';
 
 const UNFOLDED = 8;
+const UNFOLDED_ON_A_PHONE = 4;
 const RECENT_MILLIS = 3_600_000;
 
 /** Such as "3 deployments, 1 in trouble". */
@@ -20,14 +21,15 @@ export function counted(key, subjects) {
 }
 
 export function overview(deployments, chosen, now) {
+    const unfolded = narrow.matches ? UNFOLDED_ON_A_PHONE : UNFOLDED;
     const tiles = some => h('ul', { class: 'tiles' }, some.map(each => tile(each, each === chosen, now)));
     return deployments.length > 1 && h('nav', { key: 'overview', id: 'overview', 'aria-label': say('deployments.title') },
-        firstAndFolded(deployments, UNFOLDED, tiles, others => counted('deployments.more', others)));
+        firstAndFolded(deployments, unfolded, tiles, others => counted('deployments.more', others)));
 }
 
 function tile(deployment, chosen, now) {
     const health = healthOf(deployment);
-    const link = { href: linkTo({ deployment: deployment.name }), 'aria-current': chosen && 'true', 'data-leads-to': 'name' };
+    const link = { href: linkTo({ deployment: deployment.name, shard: null }), 'aria-current': chosen && 'true', 'data-leads-to': 'name' };
     return h('li', { key: deployment.name },
         h('a', { class: 'panel tile', 'data-health': health, ...link },
             sign(health),
@@ -42,7 +44,7 @@ function gist(deployment, now) {
         return say('deployment.unreached');
     }
     if (worst) {
-        return headline(worst);
+        return isLoss(worst) ? say('all.lost') : point(worst);
     }
     const failover = recentFailover(deployment, now);
     const lags = nodesOf(deployment).filter(node => node.lagMillis != null).map(node => node.lagMillis);
@@ -62,26 +64,40 @@ function recentFailover(deployment, now) {
     return deployment.events.find(event => event.kind === 'failover' && now - Date.parse(event.at) < RECENT_MILLIS);
 }
 
+/** What watch could not check, for the place beside the headline. */
+export function unchecked(deployments) {
+    const reasons = ({ notChecked }) => groupedBy(notChecked, ({ where, why }) => `${where} ${why}`).map(same => h('p', {},
+        prose(`${same[0].where}: ${same[0].why}`), ' ', h('code', {}, same.map(each => each.code).join(', '))));
+    const waiting = deployments.filter(deployment => !deployment.examined).map(deployment => deployment.name);
+    const partial = deployments.filter(deployment => deployment.notChecked.length > 0);
+    const n = partial.reduce((sum, { notChecked }) => sum + new Set(notChecked.map(each => each.code)).size, 0);
+    return waiting.length + n > 0 && h('div', { key: 'unchecked', id: 'unchecked' },
+        waiting.length > 0 && h('p', { class: 'about' }, say('unchecked.yet', { names: listed(...waiting) })),
+        n > 0 && fold('reasons', say('unchecked.some', { n, names: listed(...partial.map(each => each.name)) }), () =>
+            partial.map(deployment => h('div', { class: 'panel' }, h('b', {}, deployment.name), reasons(deployment)))));
+}
+
 /** What the client does not promise there, and what watch does not see. */
-function limits({ limits: texts, notChecked }) {
-    const reasons = new Map();
-    for (const { code, where, why } of notChecked) {
-        const reason = `${where}: ${why}`;
-        reasons.set(reason, [...(reasons.get(reason) ?? []), code]);
-    }
-    const lines = all => h('div', { class: 'panel', lang: 'en' }, all.map(text => h('p', {}, text)));
-    return texts.length + reasons.size > 0 && h('section', { key: 'limits', id: 'limits' },
+function limits({ limits: texts }) {
+    return texts.length > 0 && h('section', { key: 'limits', id: 'limits' },
         h('h3', {}, say('limits.title')),
-        texts.length > 0 && lines(texts),
-        reasons.size > 0 && fold('unchecked', say('limits.unchecked'), () =>
-            lines([...reasons].map(([reason, codes]) => `${reason} (${codes.join(', ')})`))));
+        h('div', { class: 'panel' }, texts.map(text => h('p', {}, prose(text)))));
+}
+
+function shardChoice({ name, shards }, chosen) {
+    const onchange = event => choose({ deployment: name, shard: event.target.value });
+    const option = (value, words) => h('option', { key: value, value, selected: value === (chosen ?? '') }, words);
+    return shards.length > 1 && h('select', { id: 'shard', 'aria-label': say('picture.shard'), onchange },
+        option('', say('picture.all', { n: shards.length })),
+        shards.map(shard => option(shard.name, prose(shard.label, false))));
 }
 
 /** @param past the history, or whether the request for it has failed */
-export function detail(deployment, past, range, now) {
+export function detail(deployment, past, chosen, now) {
     const events = eventsOf(deployment, past.history);
     const failover = recentFailover(deployment, now);
-    const troubled = shardsOf(deployment).filter(shard => shard.trouble > 1).map(shard => shard.name);
+    const shard = deployment.shards.find(each => each.name === chosen.shard)?.name ?? null;
+    const troubled = shardsOf(deployment).filter(each => each.trouble > 0).map(each => each.name);
     const toDo = problems(deployment);
     return h('section', { key: `deployment ${deployment.name}`, id: 'deployment', class: 'part', 'aria-labelledby': 'name' },
         h('div', { key: 'title', class: 'title' },
@@ -91,19 +107,21 @@ export function detail(deployment, past, range, now) {
         h('p', { key: 'about', class: 'about' },
             h('code', {}, deployment.uri),
             h('span', {}, listed(named('kind', deployment.kind), deployment.serverVersion, size(deployment)))),
-        failover && h('p', { key: 'failover', class: 'recent' },
+        failover && h('p', { key: 'failover', class: 'notice' },
             h('a', { href: '#events' }, say('deployment.failover', { time: time(failover.at) })),
-            h('span', {}, listed(...costsOf(failover)))),
+            h('span', {}, say('deployment.successor', failover))),
         toDo && h('section', { key: 'problems' }, h('h3', {}, say('findings.title')), toDo),
-        notes(deployment),
-        limits(deployment),
-        servers(deployment, now),
+        !narrow.matches && [accepted(deployment), notes(deployment)],
         h('section', { key: 'history', id: 'history' },
             h('div', { class: 'heading' },
                 h('h3', {}, say('picture.title')),
-                switcher(say('picture.range'), 'range', RANGES, range, each => say(`range.${each}`))),
+                shardChoice(deployment, shard),
+                switcher(say('picture.range'), 'range', RANGES, chosen.range, each => say(`range.${each}`))),
             past.failed && h('p', { key: 'failed', class: 'panel quiet' }, say('picture.failed')),
-            past.history && picture(past.history, events, troubled),
+            past.history && picture(deployment, past.history, events, troubled, shard),
             !past.history && !past.failed && h('p', { class: 'panel quiet' }, say('picture.loading'))),
-        eventList(events, deployment.kind));
+        narrow.matches && [accepted(deployment), notes(deployment)],
+        servers(deployment, now),
+        limits(deployment),
+        eventList(events, deployment));
 }

@@ -74,7 +74,8 @@ function updateElement(element, { attributes, children, content }) {
     const before = descriptions.get(element)?.attributes ?? {};
     for (const name of Object.keys({ ...before, ...attributes })) {
         const value = attributes[name] ?? false;
-        if (typeof value === 'function') {
+        // An option that the reader has used no longer follows its attribute.
+        if (typeof value === 'function' || (name === 'selected' && value !== before[name])) {
             element[name] = value;
         } else if (value === false) {
             element.removeAttribute(name);

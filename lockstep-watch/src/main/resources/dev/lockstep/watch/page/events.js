@@ -1,8 +1,8 @@
 // What has happened to a deployment, and what it cost.
 
 import { h } from './dom.js';
-import { firstAndFolded } from './parts.js';
-import { bytes, duration, listed, named, say, time } from './words.js';
+import { firstAndFolded, labelOf, table } from './parts.js';
+import { bytes, duration, listed, named, prose, say, time } from './words.js';
 
 const UNFOLDED = 6;
 const idOf = event => `${event.at} ${event.kind} ${event.server}`;
@@ -13,35 +13,45 @@ export function eventsOf(deployment, history) {
     return [...deployment.events, ...(history?.events ?? []).filter(event => !fresh.has(idOf(event)))];
 }
 
-/** A watcher sees offsets only now and then, so it can name a loss but never rule one out. */
-export function costsOf(event) {
+/**
+ * A watcher sees offsets only now and then, so it can name a loss but never rule one out. What a failover kept may also be lost since,
+ * and then the page does not say that it is kept.
+ */
+function costsOf(event, events) {
     const writesStopped = event.kind === 'failover' || event.kind === 'outage';
+    const lostSince = event.keptUntil && events.some(other =>
+        other.kind === 'data-lost' && other.shard === event.shard && Date.parse(other.at) >= Date.parse(event.keptUntil));
     return [
+        event.kind === 'data-lost' && say('cost.keys', { n: event.keysBefore, after: event.keysAfter }),
         event.outageMillis != null && say(writesStopped ? 'cost.outage' : 'cost.silent', { duration: duration(event.outageMillis) }),
         event.lostBytes > 0 && say('cost.lost', { bytes: bytes(event.lostBytes) }),
-        event.keptUntil && say('cost.kept', { time: time(event.keptUntil) }),
+        event.keptUntil && !lostSince && say('cost.kept', { time: time(event.keptUntil) }),
         event.kind === 'new-history' && say('cost.anew'),
     ].filter(Boolean);
 }
 
-export function eventList(events, kind) {
-    const table = some => h('table', {},
-        h('thead', {}, h('tr', {}, ['when', 'what', 'cost'].map(column => h('th', { scope: 'col' }, say(`events.${column}`))))),
-        h('tbody', {}, some.map(event => row(event, kind))));
+export function eventList(events, deployment) {
+    const rows = some => table(['when', 'what', 'cost'], some.map(event => row(event, events, deployment)));
     return h('section', { key: 'events', id: 'events' },
         h('h3', {}, say('events.title')),
         events.length === 0
             ? h('p', { class: 'panel quiet' }, say('events.none'))
-            : h('div', { class: 'panel' }, firstAndFolded(events, UNFOLDED, table, rest => say('events.more', { n: rest.length }))));
+            : h('div', { class: 'panel' }, firstAndFolded(events, UNFOLDED, rows, rest => say('events.more', { n: rest.length }))));
 }
 
-function row(event, kind) {
-    const moved = event.kind === 'failover' && event.server === event.former;
-    const what = moved ? say('event.moved', event) : named('event', event.kind, event);
+function whatOf(event) {
+    if (event.kind === 'data-lost') {
+        return say('event.data-lost', { server: event.server, cause: named('cause', event.cause) });
+    }
+    const what = event.kind === 'failover' && event.server === event.former ? say('event.moved', event) : named('event', event.kind, event);
+    return what === event.kind ? listed(what, event.server) : what;
+}
+
+function row(event, events, deployment) {
     return h('tr', { key: idOf(event), 'data-kind': event.kind },
         h('td', {}, h('time', { datetime: event.at }, time(event.at))),
         h('td', {},
-            what === event.kind ? listed(what, event.server) : what,
-            kind === 'cluster' && event.shard && h('small', {}, ' ', say('shard.name', { name: event.shard }))),
-        h('td', {}, costsOf(event).map(cost => h('p', {}, cost))));
+            whatOf(event),
+            deployment.kind === 'cluster' && event.shard && h('small', {}, ' ', prose(labelOf(deployment, event.shard), false))),
+        h('td', {}, costsOf(event, events).map(cost => h('p', {}, cost))));
 }

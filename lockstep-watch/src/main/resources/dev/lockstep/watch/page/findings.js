@@ -1,66 +1,87 @@
 // Findings: what is wrong, what it costs, and the lines that mend it.
 
-import chinese from './codes-zh.js';
 import { fold, h } from './dom.js';
-import { badge, problemsOf } from './parts.js';
-import { inChinese, named, say, time } from './words.js';
+import { badge, firstAndFolded, groupedBy, isLoss, labelOf, narrow, problemsOf } from './parts.js';
+import { listed, prose, say, time } from './words.js';
 
-// The doctor gives each command a line of its own, and turns one that loses data into a comment.
-const SHELL_LINE = /^(#|(redis-cli|lockstep|sleep|sh|curl|systemctl|journalctl) )|redis-cli -h /;
-// Other first words may be names or settings, whose case matters.
-const PLAIN_START = /^(all|every|it|its|no|primary|replica|sentinel|the|there|they|whether) /;
+// The doctor gives each command a line of its own, and puts "# " before one that is for the reader to decide.
+const SHELL_LINE = /^(# |redis-cli |REDISCLI_AUTH=|lockstep )/;
+const OF_NO_ONE = /^the (deployment|cluster|sentinels)$/;
 const COPIED_MILLIS = 2000;
+const UNFOLDED_ON_A_PHONE = 2;
 
-/** The warnings and errors of a deployment, a copy or a backup. */
+/** The warnings and errors of a deployment, a copy or a backup. Lost data is not among them, since it has the top of the page. */
 export function problems(subject) {
-    const found = problemsOf(subject);
-    return found.length > 0 && grouped(found);
+    const kinds = kindsOf(problemsOf(subject).filter(finding => !isLoss(finding)));
+    const unfolded = narrow.matches ? UNFOLDED_ON_A_PHONE : kinds.length;
+    return kinds.length > 0 && firstAndFolded(kinds, unfolded, cards, others => say('findings.more', { n: others.flat().length }));
+}
+
+/** The lost data of all deployments, whichever of them is shown. */
+export function losses(deployments) {
+    const heading = (deployment, { shard, since }) =>
+        listed(deployment.name, deployment.kind === 'cluster' && prose(labelOf(deployment, shard), false), time(since));
+    const lost = deployments
+        .map(deployment => deployment.findings.filter(isLoss).map(finding => ({ ...finding, heading: heading(deployment, finding) })))
+        .filter(own => own.length > 0);
+    return lost.length > 0 && h('div', { key: 'losses', id: 'losses' }, cards(lost));
 }
 
 export function notes(subject) {
     const found = subject.findings.filter(finding => finding.severity === 'note');
-    return found.length > 0 && fold('notes', say('findings.notes', { n: found.length }), () => grouped(found));
+    return found.length > 0 && fold('notes', say('findings.notes', { n: found.length }), () => cards(kindsOf(found)));
 }
 
-/** The headline of a finding. */
-export function headline(finding) {
-    return translation(finding)?.[0] ?? english('span', sentence(finding.seen));
+export function accepted(subject) {
+    const found = (subject.accepted ?? []).map(({ finding, until }) => ({ ...finding, accepted: true, until }));
+    return found.length > 0 && h('div', { key: 'accepted', class: 'accepted' }, cards(kindsOf(found)));
 }
+
+/** What was seen. Where the sentence says only "it", the server or shard comes first. */
+export function headline({ seen, where, server, shard }) {
+    const unnamed = (server || shard) && !OF_NO_ONE.test(where) && !seen.includes(server ?? where);
+    return prose(unnamed ? `${where}: ${seen}` : seen);
+}
+
+/** The headline up to the end of its first statement, without the reasons that follow. */
+export function point(finding) {
+    const whole = headline(finding);
+    const start = Math.max(0, whole.length - prose(finding.seen).length);
+    const end = whole.slice(start).search(/[:;.] |[：；。\n]/);
+    return end < 0 ? whole : whole.slice(0, start + end);
+}
+
+const kindsOf = findings => groupedBy(findings, finding => `${finding.severity} ${finding.code} ${finding.until}`);
 
 /** One mistake in a hundred shards must not bury the next, so only the first finding of a kind is unfolded. */
-function grouped(findings) {
-    const kinds = new Map();
-    for (const finding of findings) {
-        const kind = `${finding.severity} ${finding.code}`;
-        kinds.set(kind, [...(kinds.get(kind) ?? []), finding]);
-    }
-    return h('ul', { key: 'findings', class: 'findings' }, [...kinds.values()].map(([first, ...others]) =>
-        h('li', { key: first.code, class: 'panel', 'data-health': first.severity, 'data-code': first.code },
+function cards(kinds) {
+    return h('ul', { key: 'findings', class: 'findings' }, kinds.map(([first, ...others]) =>
+        h('li', { key: first.code, class: 'panel', 'data-health': toneOf(first), 'data-code': first.code },
             view(first),
             others.length > 0 && fold('alike', say('findings.alike', { n: others.length }), () => others.map(view)))));
 }
 
+const toneOf = finding => (finding.accepted ? 'muted' : finding.severity);
+
+/** On a phone, and for an accepted finding, all but the headline is folded. */
 function view(finding) {
-    const translated = translation(finding);
-    const row = (key, ...content) => h('div', { key }, h('dt', {}, say(key)), h('dd', {}, content));
-    return h('div', { key: finding.where, class: 'finding' },
-        h('p', { class: 'headline' }, badge(finding.severity), h('strong', {}, headline(finding))),
+    const row = (key, content) => h('div', { key }, h('dt', {}, say(key)), h('dd', {}, content));
+    const underItsName = finding.heading || /^copy-|backup/.test(finding.code);
+    const rest = () => [
         h('p', { class: 'about' },
-            !/^copy-|backup/.test(finding.code) && h('span', {}, place(finding)), // these findings are under their name
-            finding.since && h('span', {}, say('finding.since', { time: time(finding.since) })),
+            !underItsName && h('span', {}, prose(finding.where, false)),
+            !finding.heading && h('span', {}, say('finding.since', { time: time(finding.since) })),
             h('code', {}, finding.code)),
         h('dl', {},
-            finding.matters && row('finding.cost', translated?.[1] ?? english('p', finding.matters)),
-            translated && row('finding.detail', english('p', sentence(finding.seen)), english('p', finding.matters)),
-            finding.cure && row('finding.cure', cure(finding.cure))));
-}
-
-const translation = finding => (inChinese() ? chinese[finding.code] : null);
-const english = (tag, text) => h(tag, { lang: 'en' }, text);
-const sentence = text => text.replace(PLAIN_START, word => word[0].toUpperCase() + word.slice(1));
-
-function place({ where, server, shard }) {
-    return inChinese() ? server ?? (shard ? say('shard.name', { name: shard }) : named('where', where)) : where;
+            finding.matters && row('finding.cost', h('p', {}, prose(finding.matters))),
+            finding.cure && row('finding.cure', cure(finding.cure))),
+    ];
+    const end = finding.until ? say('accepted.until', { time: time(finding.until) }) : say('accepted.always');
+    return h('div', { key: finding.where, class: 'finding' },
+        h('p', { class: 'headline' },
+            finding.accepted ? h('span', { class: 'badge' }, end) : badge(finding.severity),
+            h('strong', {}, finding.heading && h('span', {}, finding.heading), headline(finding))),
+        narrow.matches || finding.accepted ? fold('rest', say('finding.rest'), rest) : rest());
 }
 
 function cure(text) {
@@ -73,7 +94,7 @@ function cure(text) {
             parts.push({ shell, text: line });
         }
     }
-    return parts.map(part => (part.shell ? shellLines(part.text) : english('p', part.text)));
+    return parts.map(part => (part.shell ? shellLines(part.text) : h('p', {}, prose(part.text))));
 }
 
 function shellLines(text) {

@@ -5,6 +5,7 @@ const HIDDEN_MILLIS = 5000; // a hidden tab only keeps its title right
 const HISTORY_MILLIS = 5000;
 const PATIENCE_MILLIS = 4000;
 const HICCUP_MILLIS = 2000;
+const FRESH_MILLIS = 5000;
 const FROZEN_MILLIS = 15_000;
 
 /** A clock that was set back must not make old things look fresh. */
@@ -14,11 +15,16 @@ export const news = {
     state: null,
     /** When the newest state arrived, or else when the page was opened. */
     heardAt: Date.now(),
+    /** Whether a newer state has followed the first. The first alone may be the last that a stalled watch made. */
+    moving: false,
     /** Whether the state is too old to pass for the present. */
     lost: false,
     refused: false,
     past: { query: null, history: null, failed: false },
 };
+
+/** Whether the state is known to be of the present. After a device has slept it is not, though no request has failed yet. */
+export const isFresh = () => news.moving && !news.lost && ageOf(news.heardAt) <= FRESH_MILLIS;
 
 async function get(path, patience) {
     // Not relative to the page's own URL: fetch refuses one that holds a password.
@@ -33,13 +39,17 @@ async function get(path, patience) {
 /** Asks for the state for as long as the page is open, and calls back after each attempt. */
 export async function followState(changed) {
     let wake = () => {};
-    document.addEventListener('visibilitychange', () => wake());
+    document.addEventListener('visibilitychange', () => {
+        wake();
+        changed();
+    });
     // Only loading the page again makes the browser ask for another token.
     while (!news.refused) {
         let tolerated = FROZEN_MILLIS;
         try {
             const state = await get('api/v1/state', PATIENCE_MILLIS);
             news.heardAt = state.at === news.state?.at ? news.heardAt : Date.now();
+            news.moving ||= news.state !== null && state.at !== news.state.at;
             news.state = state;
         } catch (error) {
             news.refused = error.status === 401;

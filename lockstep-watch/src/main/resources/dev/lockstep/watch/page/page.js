@@ -1,12 +1,14 @@
 // Puts the page together, and draws it again whenever there is news or the reader makes a choice.
 
+import { alarmList, failingReceivers, unheard } from './alarms.js';
 import { backupList } from './backups.js';
 import { LANGUAGES, THEMES, choices, onChoice } from './choices.js';
 import { copyList } from './copies.js';
-import { counted, detail, overview } from './deployments.js';
+import { counted, detail, overview, unchecked } from './deployments.js';
 import { h, show } from './dom.js';
+import { losses } from './findings.js';
 import { followState, news, refreshHistory } from './news.js';
-import { badness, healthOf, problemsOf, sign, switcher } from './parts.js';
+import { acceptedProblemsOf, badness, distinctProblemsOf, healthOf, isLoss, narrow, sign, switcher } from './parts.js';
 import { listed, named, say, speak, time } from './words.js';
 
 const LANGUAGE_NAMES = { en: h('span', { lang: 'en' }, 'English'), zh: h('span', { lang: 'zh-CN' }, '中文') };
@@ -48,12 +50,16 @@ function verdictOn(state) {
     if (subjects.length === 0) {
         return { health: 'waiting', words: say('all.waiting') };
     }
-    if (state.health === 'ok') {
-        const health = ['waiting', 'copying', 'partial'].find(each => subjects.map(healthOf).includes(each));
-        return { health: health ?? 'ok', words: say(`all.${health ?? 'well'}`) };
+    if (state.health !== 'ok') {
+        const problems = subjects.flatMap(distinctProblemsOf);
+        const words = problems.length > 0 ? say('all.problems', { n: problems.length }) : say('all.troubled');
+        return { health: state.health, words: problems.some(isLoss) ? say('all.lost') : words };
     }
-    const n = subjects.flatMap(problemsOf).length;
-    return { health: state.health, words: n > 0 ? say('all.problems', { n }) : say('all.troubled') };
+    if (failingReceivers(state).length > 0) {
+        return { health: 'warn', words: say('all.unheard') };
+    }
+    const health = ['waiting', 'copying', 'partial', 'accepted'].find(each => subjects.map(healthOf).includes(each));
+    return { health: health ?? 'ok', words: say(`all.${health ?? 'well'}`, { n: subjects.flatMap(acceptedProblemsOf).length }) };
 }
 
 /** Tells a screen reader when the health of the whole changes, and nothing else. */
@@ -95,13 +101,17 @@ function facts(state, chosen) {
             deployments.length > 0 && h('span', {}, counted('all.deployments', deployments)),
             copies.length > 0 && h('a', { href: '#copies' }, counted('all.copies', copies)),
             backups.length > 0 && h('a', { href: '#backups' }, counted('all.backups', backups))),
+        losses(deployments),
+        unheard(state),
+        unchecked(deployments),
         copiesFirst && copyList(copies),
         backupsFirst && backupList(backups, now),
         overview(deployments, deployment, now),
         unknown && h('p', { key: 'unknown', class: 'panel quiet unknown' }, say('deployment.unknown', { name: chosen.deployment })),
-        deployment && detail(deployment, news.past, chosen.range, now),
+        deployment && detail(deployment, news.past, chosen, now),
         !copiesFirst && copyList(copies),
         !backupsFirst && backupList(backups, now),
+        alarmList(state),
     ];
 }
 
@@ -132,5 +142,6 @@ onChoice(link => {
 });
 document.addEventListener('toggle', draw, true);
 darkSystem.addEventListener('change', draw);
+narrow.addEventListener('change', draw);
 draw();
 followState(draw);

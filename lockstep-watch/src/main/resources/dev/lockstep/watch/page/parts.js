@@ -2,6 +2,7 @@
 
 import { linkTo } from './choices.js';
 import { fold, h } from './dom.js';
+import { isFresh } from './news.js';
 import { named, say } from './words.js';
 
 const SIGNS = {
@@ -11,10 +12,24 @@ const SIGNS = {
     other: 'M8 1.5a6.5 6.5 0 1 0 0 13a6.5 6.5 0 0 0 0-13M5 8h.01M8 8h.01M11 8h.01',
 };
 
+/** The same width as in page.css. */
+export const narrow = matchMedia('(max-width: 640px)');
+
 /** Higher is worse. A health that this page does not know counts as a warning. */
 export const badness = health => ({ ok: 0, note: 0, error: 2 })[health] ?? 1;
 
 export const problemsOf = subject => subject.findings.filter(finding => finding.severity !== 'note');
+
+/** Each node of a cluster says that the cluster is down, but that is one problem. */
+export const distinctProblemsOf = subject =>
+    groupedBy(problemsOf(subject), finding => (finding.code === 'cluster-down' ? finding.code : finding)).map(([first]) => first);
+
+export const isLoss = finding => finding.code === 'data-lost';
+
+export const acceptedProblemsOf = subject => (subject.accepted ?? []).filter(({ finding }) => finding.severity !== 'note');
+
+/** The name of a shard for people. One that exists no more has only its key. */
+export const labelOf = (deployment, name) => deployment.shards.find(shard => shard.name === name)?.label ?? name;
 
 /** A deployment is not called well before the doctor has checked all of it, nor a copy before it answers and has made its full copy. */
 export function healthOf(subject) {
@@ -22,19 +37,22 @@ export function healthOf(subject) {
     if (subject.health !== 'ok') {
         return subject.health;
     }
-    if (!(isCopy ? subject.reached : subject.examined)) {
+    if (!isFresh() || !(isCopy ? subject.reached : subject.examined)) {
         return 'waiting';
     }
     if (subject.notChecked?.length > 0) {
         return 'partial';
     }
-    return isCopy && subject.state.lagMillis == null ? 'copying' : 'ok';
+    if (isCopy && subject.state.lagMillis == null) {
+        return 'copying';
+    }
+    return acceptedProblemsOf(subject).length > 0 ? 'accepted' : 'ok';
 }
 
 /** Each health has a shape of its own, so that nobody needs to tell colours apart. */
 export function sign(health) {
     return h('svg', { class: 'sign', 'data-health': health, viewBox: '0 0 16 16', 'aria-hidden': 'true' },
-        h('path', { d: SIGNS[health] ?? SIGNS.other }));
+        h('path', { d: SIGNS[health === 'accepted' ? 'ok' : health] ?? SIGNS.other }));
 }
 
 export function badge(health) {
@@ -51,6 +69,19 @@ export function figure(key, value, ...more) {
 export function switcher(label, name, values, present, wordsOf) {
     return h('nav', { class: 'switcher', 'aria-label': label }, values.map(value =>
         h('a', { href: linkTo({ [name]: value }), 'aria-current': value === present && 'true' }, wordsOf(value))));
+}
+
+export function table(columns, rows) {
+    return h('table', {},
+        h('thead', {}, h('tr', {}, columns.map(column => h('th', { scope: 'col' }, say(`column.${column}`))))),
+        h('tbody', {}, rows));
+}
+
+/** Lists of the items that have the same key, in the order of each list's first item. */
+export function groupedBy(items, keyOf) {
+    const groups = new Map();
+    items.forEach(item => groups.set(keyOf(item), [...(groups.get(keyOf(item)) ?? []), item]));
+    return [...groups.values()];
 }
 
 /** The first items, and the others folded away. */

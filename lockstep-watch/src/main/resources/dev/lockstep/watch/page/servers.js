@@ -1,9 +1,9 @@
 // The servers of a deployment as they are now: each shard with its primary and replicas, and the sentinels.
 
 import { h } from './dom.js';
-import { firstAndFolded, problemsOf } from './parts.js';
+import { figure, firstAndFolded, problemsOf } from './parts.js';
 import { mark } from './picture.js';
-import { bytes, duration, listed, named, say } from './words.js';
+import { bytes, duration, listed, named, number, prose, say } from './words.js';
 
 const UNFOLDED = 6;
 const isWell = node => ['primary', 'replica', 'hidden'].includes(node.state);
@@ -22,7 +22,7 @@ export function shardsOf(deployment) {
 
 export function servers(deployment, now) {
     const cards = shards => h('div', { class: 'cards' },
-        shards.map(shard => shardCard(shard, deployment.kind, now)),
+        shards.map(shard => shardCard(shard, now)),
         deployment.sentinels.length > 0 && sentinelCard(deployment.sentinels));
     return deployment.shards.length + deployment.sentinels.length > 0 && h('section', { key: 'servers', id: 'servers' },
         h('h3', {}, say('servers.title')),
@@ -33,14 +33,21 @@ export function servers(deployment, now) {
         }));
 }
 
-function shardCard(shard, kind, now) {
-    const slots = shard.slots.slice(0, 3).join(', ') + (shard.slots.length > 3 ? ', …' : '');
+function shardCard(shard, now) {
     const health = ['ok', 'ok', 'warn', 'error'][shard.trouble];
     return h('div', { key: `shard ${shard.name}`, class: 'panel shard', 'data-health': health },
-        h('h4', {},
-            h('span', {}, kind === 'cluster' ? say('shard.name', { name: shard.name }) : shard.name),
-            kind === 'cluster' && slots && h('span', {}, say('shard.slots', { slots }))),
-        h('ul', {}, shard.nodes.map(node => row(node, detail(node, now)))));
+        h('h4', {}, prose(shard.label, false)),
+        h('ul', {}, shard.nodes.map(node => row(node, detail(node, now)))),
+        shard.data && figures(shard.data));
+}
+
+/** Those of the primary. */
+function figures({ keys, usedBytes, maxBytes, writesPerSecond }) {
+    const limit = maxBytes > 0 ? say('data.limit', { limit: bytes(maxBytes) }) : maxBytes === 0 && say('data.unlimited');
+    return h('dl', { class: 'figures' },
+        figure('curve.keys', keys != null && number(keys)),
+        figure('curve.memory', usedBytes != null && bytes(usedBytes), limit),
+        figure('curve.writes', writesPerSecond != null && number(writesPerSecond)));
 }
 
 function sentinelCard(sentinels) {
@@ -67,5 +74,5 @@ function row({ address, state, problem }, more) {
         mark(state),
         h('span', { class: 'address' }, address),
         h('span', { class: 'state' }, h('b', {}, named('state', state))),
-        (more || problem) && h('small', {}, more, more && problem && ' · ', problem && h('span', { lang: 'en' }, problem)));
+        (more || problem) && h('small', {}, listed(more, problem && prose(problem, false))));
 }

@@ -1,11 +1,14 @@
 // Says things in the reader's language: sentences from the two tables, and numbers, durations and times.
 
+import { toChinese } from './sentences.js';
 import en from './words-en.js';
 import zh from './words-zh.js';
 
 const LOCALES = { en: 'en-GB', zh: 'zh-CN' };
 const CLOCK = { hour: '2-digit', minute: '2-digit', hourCycle: 'h23' };
 const DAY = { month: 'short', day: 'numeric' };
+// Other first words may be names or settings, whose case matters.
+const PLAIN_START = /^(all|every|it|its|no|primary|replica|sentinel|slots|the|there|they|watch|whether) /;
 let chosen = null;
 let formats;
 
@@ -35,6 +38,14 @@ export function say(key, blanks = {}) {
 /** The words for a value that the server names. One that this page does not know stays as it is. */
 export function named(group, value, blanks) {
     return `${group}.${value}` in en ? say(`${group}.${value}`, blanks) : String(value);
+}
+
+/** A text that watch has made, in English. */
+export function prose(text, capital = true) {
+    if (inChinese()) {
+        return toChinese(text);
+    }
+    return capital ? text.replace(PLAIN_START, word => word[0].toUpperCase() + word.slice(1)) : text;
 }
 
 /** Joins the parts that are there. */

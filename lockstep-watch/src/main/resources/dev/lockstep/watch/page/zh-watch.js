@@ -1,0 +1,150 @@
+// The findings about backups, and the findings and alarms that watch makes itself, in Chinese. sentences.js explains the form.
+
+export default String.raw`
+{} has no sound moment
+    {1} 中没有可恢复的时刻
+Read the log of lockstep backup
+    请查看 lockstep backup 的日志
+Its first moment comes once every shard has sent a snapshot
+    每个分片都发来快照之后，才会有第一个时刻
+the last sound moment in {} is {}, which is in the future
+    {1} 中最近的可恢复时刻是 {2}，这是未来的时间
+Nobody would notice if the backup stopped
+    即使备份停止，也不会有人发现
+Correct the clock of the machine that runs lockstep backup, and let it take a new moment
+    请校正运行 lockstep backup 的机器的时钟，再让它记录一个新的时刻
+{}, and {}
+    {1}，并且 {2}
+the uploaded copy of {} {}
+    {1} 的已上传备份 {2}
+The loss of this machine would cost all that the copy lacks
+    这台机器一旦丢失，尚未上传的内容都会丢失
+Mend the program of --after; the log of lockstep backup has its output
+    请修复 --after 指定的程序，它的输出在 lockstep backup 的日志里
+If you upload no more, delete the file .uploaded in the folder
+    如果不再上传，请删除目录中的 .uploaded 文件
+{} (and {} more like this)
+    {1}（另有 {2} 处同类问题）
+The moments that need such a file cannot be restored
+    依赖这些文件的时刻无法恢复
+Take the files from another copy of the backup
+    请从另一份备份中取回这些文件
+This line lists them
+    下面的命令会列出它们
+has no moment
+    没有任何时刻
+reaches up to {}
+    截至 {1}
+there is no backup in {}
+    {1} 中没有备份
+Start lockstep backup with this folder as --dir, or name the folder that it has
+    请以这个目录作为 --dir 启动 lockstep backup，或者改为指定它实际使用的目录
+Check the folder's disk
+    请检查该目录所在的磁盘
+Run this command as the user of lockstep backup, and with the same release or a later one
+    请以 lockstep backup 的用户运行本命令，并使用相同或更新的版本
+Data that is deleted by mistake or lost with its servers cannot be restored
+    误删或随服务器丢失的数据无法恢复
+the last sound moment in {} is {} old
+    {1} 中最近的可恢复时刻已是 {2} 之前
+A restore would lack all that was written since {}
+    恢复后会缺少 {1} 之后的全部写入
+Start lockstep backup again, or remove the cause that its log names
+    请重新启动 lockstep backup，或排除其日志指出的原因
+If it runs only at intervals, raise --backup-age
+    如果它只是定期运行，请调大 --backup-age
+{} s
+    {1} 秒
+{} min
+    {1} 分钟
+{} h
+    {1} 小时
+{} days
+    {1} 天
+the command did not end within {} s
+    命令没有在 {1} 秒内结束
+the command ended with exit code {}
+    命令以退出码 {1} 结束
+status {}
+    状态码 {1}
+the call to {} ended with {}
+    对 {1} 的请求失败：{2}
+{} others are waiting
+    另有 {1} 条在等待
+watch is ending
+    watch 正在退出
+the copy {}
+    同步任务 {1}
+{} makes no progress: {}
+    {1} 没有进展：{2}
+The target gets no new writes
+    目标端收不到新的写入
+If the spool fills up, everything must be copied again
+    如果 spool 写满，就必须重新全量同步
+Remove the cause
+    请排除原因
+The copy then goes on by itself
+    之后同步任务会自行继续
+{} is {} s behind its source
+    {1} 落后源端 {2} 秒
+Readers of the target get old data
+    从目标端读到的是旧数据
+If the source is lost now, the target lacks the latest writes
+    如果源端现在丢失，目标端会缺少最近的写入
+Raise or remove the copy's --rate, and check the load of the target and of the network
+    请调大或去掉同步任务的 --rate，并检查目标端和网络的负载
+{} of {} keys of {} differ from the source{}
+    {3} 的 {2} 个键中有 {1} 个与源端不一致{4}
+{}, such as {}
+    {1}，例如 {2}
+The target is no true copy
+    目标端与源端不一致
+Another client may write to it, or it may evict keys
+    可能有其他客户端在写入目标端，或者目标端在淘汰键
+Run lockstep verify with the copy's --from and --to
+    请用同步任务的 --from 和 --to 运行 lockstep verify
+It names each key that differs
+    它会列出每个不一致的键
+the comparisons of {} keep failing{}
+    {1} 的校验连续失败{2}
+Nobody would notice if the target differed from the source
+    即使目标端与源端不一致，也无法发现
+Remove the cause, which the copy's log names
+    请排除同步任务的日志指出的原因
+The copy tries again within five minutes
+    同步任务会在五分钟内重试
+{} does not answer at {}
+    {1} 没有响应，地址是 {2}
+If the copy has stopped, the target gets no new writes
+    如果同步任务已停止，目标端就收不到新的写入
+Read the copy's log, and start it again
+    请查看同步任务的日志，然后重新启动它
+It continues where it was
+    它会从中断处继续
+{} has not answered for a minute
+    {1} 已有一分钟没有响应
+its answer is not that of a sync
+    它的响应不是来自 sync
+its host name does not resolve
+    它的主机名无法解析
+it wants a token
+    它要求提供令牌
+Give watch the same --token-file as the copy
+    请给 watch 指定与同步任务相同的 --token-file
+it answers with status {}, expected the --listen address of a sync
+    它返回状态码 {1}，这里应当是 sync 的 --listen 地址
+Watch sees a failover there only if the run_id changes, and cannot tell it from a restart
+    在这里，只有 run_id 变化时 watch 才能发现故障转移，而且无法与重启区分
+It does not see what a failover loses
+    它看不到故障转移丢失了什么
+Watch cannot see a failover there, since the endpoint shows neither a history nor a run_id
+    该端点既不提供复制历史，也不提供 run_id，所以 watch 无法发现故障转移
+It sees only whether the endpoint answers
+    它只能看到端点是否响应
+its answer timed out
+    它的响应超时
++ the uploaded copy of {} has no moment{}
+    {1} 的已上传备份没有任何时刻{2}
++ the uploaded copy of {} reaches up to {}
+    {1} 的已上传备份只到 {2}
+`;
