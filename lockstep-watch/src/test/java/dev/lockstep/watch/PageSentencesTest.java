@@ -38,7 +38,7 @@ class PageSentencesTest {
                 "topology",
                 "Abilities|AdminConnection|AnnouncedAddress|ConnectionStyle|Credentials|Diagnosis|Electorate|FileText"
                         + "|FollowDecision|HandshakeLimit|InfoText|NoAnswer|Node|NodeProbe|OneShard|PrimaryDecision"
-                        + "|ProbeConnection|Problem|Promise|SecretFile|SentinelProbe|ServerProbe|TopologyWatcher")));
+                        + "|ProbeConnection|Problem|Promise|SecretFile|SentinelProbe|ServerProbe|Shard|TopologyWatcher")));
         MADE.addAll(Sentences.in(sources(
                 "sync", "PsyncRefusal|PsyncSource|ReplicaLane|RetryLaterException|ServerLinkOpener|SourceConnection")));
         MADE.addAll(Sentences.in(sources("sync", "ClosedFiles|FolderReader|CheckedText")));

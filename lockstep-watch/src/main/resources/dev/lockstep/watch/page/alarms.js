@@ -37,15 +37,16 @@ export function alarmList({ alarms, receivers }) {
             : receivers.length > 0 && h('p', { class: 'panel quiet' }, say('alarms.none')));
 }
 
-function row({ at, name, status, code, severity, where, summary, receiver, outcome, attempts, problem }) {
+function row({ at, name, code, where, summary, receiver, outcome, attempts, problem }) {
+    // A summary is "[word] name: code at where: what was seen".
+    const [, word, seen = summary] = summary.replace(` ${name}: ${code} at ${where}: `, '\n').match(/^\[(.+)]\n(.*)/) ?? [];
     const tone = TONES[outcome] ?? (problem ? 'warn' : 'waiting');
     return h('tr', { key: `${at} ${code} ${where} ${receiver}`, 'data-outcome': outcome },
         h('td', {}, h('time', { datetime: at }, time(at))),
         h('td', {},
-            h('p', {}, prose(summary)),
-            h('p', { class: 'about' },
-                h('span', {}, listed(name, status === 'firing' ? named('health', severity) : named('alarm', status))),
-                h('code', {}, code))),
+            h('p', {}, h('b', {}, listed(word && named('alarm', word), name)), ' ', h('code', {}, code)),
+            h('p', {}, prose(seen)),
+            !seen.includes(where) && where !== name && h('small', {}, prose(where, false))),
         h('td', {},
             h('p', { class: 'outcome', 'data-health': tone },
                 sign(tone),
