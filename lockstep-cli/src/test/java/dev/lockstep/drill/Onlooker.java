@@ -14,6 +14,7 @@ import java.net.InetAddress;
 import java.net.InetSocketAddress;
 import java.nio.file.Path;
 import java.util.List;
+import java.util.Map;
 import java.util.concurrent.CopyOnWriteArrayList;
 import tools.jackson.databind.JsonNode;
 import tools.jackson.databind.json.JsonMapper;
@@ -41,7 +42,7 @@ final class Onlooker implements AutoCloseable {
         String url = "http://127.0.0.1:" + receiver.getAddress().getPort() + "/";
         watch = Watch.start(new WatchSettings(Access.of("0", null), history)
                 .deployment("shop", Deployment.parse(uri))
-                .alarmUrl(url));
+                .alarmUrl(url).alarm("slack=" + url, Map.of()));
     }
 
     JsonNode state() {

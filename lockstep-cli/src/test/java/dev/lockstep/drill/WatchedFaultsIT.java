@@ -110,6 +110,7 @@ class WatchedFaultsIT {
                 Writers writers = new Writers(deployment)) {
             await().atMost(PATIENCE).until(() -> watch.knows(keys) && watch.isGreen());
             watch.bodies.clear();
+            watch.chat.clear();
             Fault fault = new Fault(
                     kind,
                     Duration.ofMillis(kind == FaultKind.PAUSE_PRIMARY ? 5_800 : 7_000),
@@ -162,7 +163,7 @@ class WatchedFaultsIT {
     private static boolean hears(Onlooker watch, String pattern) {
         try {
             await().atMost(PATIENCE)
-                    .until(() -> Stream.of(watch.bodies)
+                    .until(() -> Stream.of(watch.bodies, watch.chat)
                             .allMatch(heard -> heard.stream().anyMatch(line -> line.matches(pattern))));
             return true;
         } catch (ConditionTimeoutException never) {

@@ -308,11 +308,16 @@ final class FollowedDeployment {
 
     /** The new events whose figures are final, or all new ones if watch ends. */
     List<Event> takeEvents(boolean ending) {
-        return history.takeUntold(event -> ending || changes.values().stream().noneMatch(shard -> shard.measures(event)));
+        return history.takeUntold(
+                event -> ending || changes.values().stream().noneMatch(shard -> shard.measures(event)));
     }
 
     String label(String shard) {
-        return shards.stream().filter(each -> each.name().equals(shard)).map(ShardState::label).findFirst().orElse(shard);
+        return shards.stream()
+                .filter(each -> each.name().equals(shard))
+                .map(ShardState::label)
+                .findFirst()
+                .orElse(shard);
     }
 
     int servers() {

@@ -218,7 +218,8 @@ public final class Watch implements AutoCloseable {
         willPublish = false;
         long now = clock.millis();
         for (FollowedDeployment each : deployments.keySet()) {
-            each.takeEvents(thread.isShutdown()).forEach(event -> alarms.event(each.name, event, each.label(event.shard()), now));
+            each.takeEvents(thread.isShutdown())
+                    .forEach(event -> alarms.event(each.name, event, each.label(event.shard()), now));
         }
         List<DeploymentState> states = new ArrayList<>();
         deployments.forEach((each, examiner) -> states.add(each.state(
@@ -245,7 +246,8 @@ public final class Watch implements AutoCloseable {
     private Verdict tell(String name, List<Issue> issues, Object news, Supplier<Stored> content, long now) {
         Verdict verdict = Verdict.of(name, issues, acceptances, now);
         List<Issue> before = Objects.requireNonNull(told.put(name, verdict.findings()));
-        List<Issue> accepted = verdict.accepted().stream().map(WatchState.Accepted::finding).toList();
+        List<Issue> accepted =
+                verdict.accepted().stream().map(WatchState.Accepted::finding).toList();
         alarms.findings(name, before, verdict.findings(), accepted, now);
         List<List<String>> identities = issues.stream().map(Issue::identity).toList();
         saver.offer(
@@ -274,7 +276,9 @@ public final class Watch implements AutoCloseable {
                 Issue.health(worst),
                 worstFirst(states, DeploymentState::findings),
                 worstFirst(views, CopyView::findings),
-                worstFirst(folders, BackupView::findings), sent.alarms(), sent.receivers());
+                worstFirst(folders, BackupView::findings),
+                sent.alarms(),
+                sent.receivers());
     }
 
     private static <T> List<T> worstFirst(List<T> all, Function<T, List<Issue>> findings) {

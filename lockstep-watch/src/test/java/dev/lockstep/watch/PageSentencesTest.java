@@ -34,11 +34,13 @@ class PageSentencesTest {
         MADE.addAll(Sentences.in(sources("doctor", ".*")));
         MADE.addAll(Sentences.in(
                 sources("watch", "(?!(Access|Board|Page|WatchMeters|WatchSettings|WebServer|HistoryStore)$).*")));
-        MADE.addAll(Sentences.in(sources(
-                "topology",
-                "Abilities|AdminConnection|AnnouncedAddress|ConnectionStyle|Credentials|Diagnosis|Electorate|FileText"
-                        + "|FollowDecision|HandshakeLimit|InfoText|NoAnswer|Node|NodeProbe|OneShard|PrimaryDecision"
-                        + "|ProbeConnection|Problem|Promise|SecretFile|SentinelProbe|ServerProbe|Shard|TopologyWatcher")));
+        MADE.addAll(
+                Sentences.in(
+                        sources(
+                                "topology",
+                                "Abilities|AdminConnection|AnnouncedAddress|ConnectionStyle|Credentials|Diagnosis|Electorate|FileText"
+                                        + "|FollowDecision|HandshakeLimit|InfoText|NoAnswer|Node|NodeProbe|OneShard|PrimaryDecision"
+                                        + "|ProbeConnection|Problem|Promise|SecretFile|SentinelProbe|ServerProbe|Shard|TopologyWatcher")));
         MADE.addAll(Sentences.in(sources(
                 "sync", "PsyncRefusal|PsyncSource|ReplicaLane|RetryLaterException|ServerLinkOpener|SourceConnection")));
         MADE.addAll(Sentences.in(sources("sync", "ClosedFiles|FolderReader|CheckedText")));
