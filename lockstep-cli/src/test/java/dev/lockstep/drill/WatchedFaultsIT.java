@@ -1,5 +1,10 @@
 package dev.lockstep.drill;
 
+import dev.lockstep.drill.DrillEndpoint;
+import dev.lockstep.drill.DrillListener;
+import dev.lockstep.drill.DrillSettings;
+import dev.lockstep.drill.FaultKind;
+
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 
@@ -118,7 +123,7 @@ class WatchedFaultsIT {
                     Duration.ofMillis(200));
             servers.startClock();
             FaultLoop loop = servers.faults(
-                    new Schedule(List.of(new Schedule.Step(Duration.ZERO, fault)), Duration.ZERO),
+                    new Schedule(List.of(new Schedule.Step(Duration.ofSeconds(2), fault)), Duration.ZERO),
                     Set.of(3_300),
                     writers.calls::get);
             AtomicBoolean outage = new AtomicBoolean();
