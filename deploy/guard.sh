@@ -1,6 +1,6 @@
 #!/bin/sh
 # Keeps a Redis or Valkey primary that comes back empty from emptying its replicas. The manual is docs/guard.md.
-# It runs in dash and in busybox, needs no program but redis-cli or valkey-cli and sleep, writes no file, and changes no server.
+# It runs in dash and in busybox, needs redis-cli or valkey-cli, sleep and date, writes no file, and changes no server.
 
 usage() {
   printf '%s\n' "Usage: guard.sh --self HOST:PORT OPTION... [-- SERVER ARGUMENT...]
@@ -16,13 +16,15 @@ Then it prints what to add to the server's arguments: nothing, or --replicaof HO
   --wait SECONDS         How long to wait in all; default 60
   --timeout SECONDS      How long to wait for one answer; default 2
   --first                For the primary, at the very first start: start it after the wait instead of ending with 4
+  --first-file FILE      The same, at once and for one start, if somebody makes FILE while the guard waits. It removes an older FILE
   --user NAME            The ACL user of the data servers. The password is in REDISCLI_AUTH
   --sentinel-user NAME   The ACL user of the sentinels. The password is in REDIS_SENTINEL_PASSWORD
   --tls, --cacert FILE, --cert FILE, --key FILE    As for redis-cli
   --cli FILE             The redis-cli or valkey-cli; by default the one on the PATH
 
-Exit codes: 0 the server may start. 2 wrong usage. 3 another server holds the data and has not taken over; if a replica can be promoted,
-the output is its HOST PORT. 4 servers that may hold the data do not answer. 5 a server refuses the guard."
+Exit codes: 0 the server may start. 2 wrong usage, or a command that would drop the decision. 3 another server holds the data and has not
+taken over; if a replica can be promoted, the output is its HOST PORT. 4 servers that may hold the data, or sentinels that know where it
+is, do not answer. 5 a server refuses the guard."
 }
 
 # Lists are words with spaces between them, and replies are split into words: none of them is a pattern for files.
@@ -137,13 +139,138 @@ resolve() {
   esac
 }
 
-is_self() {
-  case "$selves " in *":${1##*:} "*) ;; *) return 1 ;; esac
+# leads_to ADDRESS LIST
+leads_to() {
+  case "$2 " in *":${1##*:} "*) ;; *) return 1 ;; esac
   resolve "${1%:*}"
   for ip in $ips; do
-    if among "$ip:${1##*:}" "$selves"; then return 0; fi
+    if among "$ip:${1##*:}" "$2"; then return 0; fi
   done
   return 1
+}
+
+is_self() { leads_to "$1" "$selves"; }
+
+# read_settings PLACE WORD...: sets follows to the primary that these arguments and their files name, and follows_in to where they do.
+read_settings() {
+  place=$1 last=''
+  shift
+  while [ $# -gt 0 ]; do
+    word=${1#[\"\']} && word=${word%[\"\']}
+    shift
+    case $last:$word in
+      *:--[Rr][Ee][Pp][Ll][Ii][Cc][Aa][Oo][Ff] | *:--[Ss][Ll][Aa][Vv][Ee][Oo][Ff])
+        host=${1:-} port=${2:-}
+        host=${host#[\"\']} port=${port#[\"\']}
+        case $host:$port in [Nn][Oo]:[Oo][Nn][Ee]*) ;; *) follows=${host%[\"\']}:${port%%[\"\';]*} follows_in=$place ;; esac
+        ;;
+      *-server:[!-]* | --include:* | *.conf) read_files "$place" "$word" ;;
+    esac
+    last=$word
+  done
+}
+
+# read_files PLACE PATTERN: reads files of settings, and goes back to PLACE.
+read_files() {
+  set +f
+  # shellcheck disable=SC2086  # include takes a pattern
+  set -- "$1" $2
+  set -f
+  while [ $# -gt 1 ]; do
+    if [ -f "$2" ] && [ -r "$2" ] && ! among "$2" "$files_read"; then
+      files_read="$files_read $2"
+      # shellcheck disable=SC2086,SC2094  # its words; and nothing writes the file
+      while read -r setting values || [ -n "$setting" ]; do
+        case $setting in *[Oo][Ff] | include) read_settings "$2" "--$setting" $values ;; esac
+      done < "$2"
+    fi
+    place=$1
+    shift 2
+    set -- "$place" "$@"
+  done
+  word=''
+}
+
+# hands_on TEXT: whether a script passes its arguments on.
+hands_on() {
+  # shellcheck disable=SC2016  # as the script has them
+  case $1 in *'$@'* | *'${@'* | *'$*'* | *'${*'*) return 0 ;; esac
+  return 1
+}
+
+# read_command WORD...: sets what read_settings does; drops, if added arguments would not reach the server; and nameless, if a shell
+# would take the first of them for its own name.
+# shellcheck disable=SC2016  # the messages show what a script needs
+read_command() {
+  follows='' files_read='' drops='' nameless='' stage=''
+  # shellcheck disable=SC2048,SC2086  # also the words in the text of sh -c
+  read_settings 'the command' $*
+  while [ $# -gt 0 ]; do
+    word=$1
+    shift
+    case $stage:$word in
+      shell:-c* | shell:-[!-]*c* | runner:-c | runner:-[!-]*c | runner:--command) stage=text ;;
+      runner:--command=* | text:[!-]*)
+        stage=''
+        [ $# -gt 0 ] || nameless=yes
+        hands_on "$word" || drops='Its text after -c has no "$@". Put "$@" at the end of the line that starts the server.'
+        case $word in *'$@'*) case ${word##*'$@'} in *--replicaof* | *--slaveof*)
+          drops='Its text after -c has --replicaof after "$@". Put "$@" last.' ;;
+        esac ;; esac
+        ;;
+      *:-*) ;;
+      *-server) read_program; return ;;
+      *) read_program ;;
+    esac
+  done
+}
+
+# Looks whether word is a shell, a program that runs one, or a shell script that drops its arguments.
+# shellcheck disable=SC2016  # the message shows what a script needs
+read_program() {
+  case ${word##*/} in
+    sh | ash | bash | dash | ksh | zsh) stage=shell && return ;;
+    su | runuser | flock) stage=runner && return ;;
+  esac
+  file=$word
+  [ -f "$file" ] || file=$(command -v "$word")
+  { [ -f "$file" ] && [ -r "$file" ] && IFS= read -r line < "$file"; } || return 0
+  case $stage:$line in shell:* | *:'#!'*sh | *:'#!'*sh' '*) stage='' ;; *) return 0 ;; esac
+  while IFS= read -r line || [ -n "$line" ]; do
+    if hands_on "${line%%'# '*}"; then return 0; fi
+  done < "$file"
+  drops="The script $file has no "'"$@". Put "$@" at the end of the line that starts the server.'
+}
+
+# start WORD...: runs the server's command in the role that was decided, or refuses it.
+start() {
+  if [ -n "$named_self" ] && [ -z "$arguments" ]; then
+    # An added --replicaof no one would not do: the server would call itself a primary, and copy from that port of its own machine.
+    skip=''
+    for word; do
+      shift
+      case $word in --replicaof* | --slaveof* | --REPLICAOF* | --SLAVEOF*) skip=yes ;; --*) skip='' ;; esac
+      [ -n "$skip" ] || set -- "$@" "$word"
+    done
+    read_command "$@"
+    [ -z "$follows" ] || refuse "The sentinels name it as the primary, but $follows_in makes it a replica." \
+      "Remove replicaof there. The guard adds it whenever another server is the primary."
+  fi
+  if [ -n "$drops" ]; then
+    [ -z "$arguments" ] || leads_to "$follows" "$primary" ||
+      refuse "It must be a replica of $primary, but its command would drop $arguments." "$drops"
+    [ -n "$nodes_file" ] || say "After a failover the guard will refuse this command. $drops"
+    arguments=''
+  fi
+  say "$text"
+  # shellcheck disable=SC2086  # three words or none
+  exec "$@" ${arguments:+${nameless:+sh}} $arguments
+}
+
+refuse() {
+  say "This server must not start. $1"
+  say "$2"
+  exit 2
 }
 
 # Whether a file of the server has keys. A server that started empty leaves files too, which have only a header.
@@ -158,11 +285,15 @@ has_keys() {
 }
 
 # Sets own: log if this server will load all that it had, snapshot if it may load an older state, and empty if it has no keys.
+# Sets written to the time of its last write.
 inspect_disk() {
-  own=''
+  own='' written=0
   set +f
   set -- "$data" "$data"/*.base.* "$data"/*.incr.aof
   set -f
+  for file; do
+    if [ -f "$file" ] && value=$(date -r "$file" +%s) && [ "$value" -gt "$written" ]; then written=$value; fi
+  done 2> /dev/null
   for file; do
     [ -f "$file" ] || continue
     [ -r "$file" ] || misuse "Cannot read $file. Run the guard as the server's user."
@@ -178,6 +309,14 @@ inspect_disk() {
 field() {
   value=''
   case $reply in *"$nl$1:"*) value=${reply#*"$nl$1:"} && value=${value%%["$cr$nl"]*} ;; esac
+}
+
+# Whether the primary that has replied went on from this server's files: it ran when they were last written, or has been promoted since
+# its start. Otherwise it has loaded files of its own, and nothing tells which are newer.
+went_on() {
+  case $reply in *second_repl_offset:-1* | *total_net_repl_input_bytes:0*) ;; *second_repl_offset:*) return 0 ;; esac
+  field uptime_in_seconds
+  now=$(date +%s 2> /dev/null) && [ $((now - ${value:-0})) -le "$written" ]
 }
 
 # look ADDRESS: notes what a data server is and holds. It goes on to a replica's primary, which only then is known to be alive.
@@ -208,6 +347,7 @@ look() {
     history=$history+$value
     field run_id
     primaries="$primaries $1,$holds,$history,$value"
+    [ -z "$own" ] || went_on || restarted="$restarted $1"
     return
   fi
   field master_host
@@ -248,9 +388,11 @@ find_holder() {
 }
 
 # Sets named to the primary that most of the sentinels name that answer, and adds the servers that they know to members.
+# Sets certain if they are half of all or more: a failover needs a majority, so one of them has taken part in the last one.
 ask_sentinels() {
-  votes='' voters=0
+  votes='' voters=0 listed=0
   for sentinel in $sentinels; do
+    listed=$((listed + 1))
     ask "$sentinel" SENTINEL get-master-addr-by-name "$name"
     before='' last=''
     for word in $reply; do before=$last last=$word; done
@@ -275,7 +417,9 @@ ask_sentinels() {
   for vote in $votes; do
     count=0
     for word in $votes; do [ "$word" != "$vote" ] || count=$((count + 1)); done
-    [ $((count * 2)) -le "$voters" ] || named=$vote
+    [ $((count * 2)) -gt "$voters" ] || continue
+    named=$vote
+    [ $((count * 2)) -lt "$listed" ] || certain=yes
   done
   members="$named $votes $members"
   # The sentinels that answer have told which servers there are, so the silent ones hide nothing.
@@ -311,6 +455,7 @@ judge_alone() {
   find_holder ''
   for record in $primaries; do
     split "$record"
+    case $holds in loading | keys) [ -z "$sentinels" ] || may_lead='' ;; esac
     case $holds in
       # A replica in a cluster calls itself a primary until it has loaded its data.
       loading) unsure="$address is loading its data." ;;
@@ -319,12 +464,18 @@ judge_alone() {
   done
   # shellcheck disable=SC2016  # the quotes are for whoever pastes the line
   certificates="${cacert:+ --cacert '$cacert'}${cert:+ --cert '$cert'}${key:+ --key '$key'}"
-  if [ "$own" = log ]; then
-    verdict 0 "This server has its data in $data, and starts as configured.${refused:+ But these refuse the guard: $refused}"
+  if [ "$own" = log ] && [ -n "$may_lead" ]; then
+    verdict 0 "This server has its data in $data, and starts $how.${refused:+ But these refuse the guard: $refused}"
   elif [ -n "$refused" ]; then
     verdict 5 "Cannot ask ${refused% }." "Check REDISCLI_AUTH, REDIS_SENTINEL_PASSWORD, the users and the options for TLS."
   elif [ -n "$unsure" ]; then
     too_early "$unsure"
+  elif [ -n "$own" ] && [ -z "$may_lead" ] && { [ "$own" = log ] || [ -z "$holder" ]; }; then
+    why="Too few sentinels agree on the primary."
+    [ -z "$named" ] || [ -n "$named_self" ] || why="The sentinels name $named, which does not answer as the primary."
+    verdict 4 "$why The data in $data may be older than that of another server." \
+      "Start the sentinels, and the server that they name. If that is this server, add its address with --self.
+If its data is gone for good, add --first on the server with the newest data only."
   elif [ -n "$holder" ]; then
     verdict 3 "The replica $holder holds the data, and has not taken over.${own:+ The snapshot $data may be older.}" \
       "$1 ${cli##*/} -h ${holder%:*} -p ${holder##*:}${tls:+ --tls}$certificates $2" "$holder"
@@ -335,15 +486,21 @@ judge_alone() {
       "Start the server that has the data. If none has, as at the very first start, add --first on the primary only.
 If one of these is this server, add it with --self. If they are running, check whether they need --tls."
   else
-    verdict 0 "No other server would lose data. This server starts as configured."
+    verdict 0 "No other server would lose data. This server starts $how."
   fi
 }
 
 judge_group() {
-  members=$peers named='' voters=0
+  members=$peers named='' certain='' voters=0
   [ -z "$sentinels" ] || ask_sentinels
-  unasked=$refused
+  unasked=$refused unheard=$silent$busy
+  if [ -n "$named" ] && is_self "$named"; then named_self=yes how='as the primary'; fi
   for member in $members; do look "$member"; done
+  # Files do not tell whether there was a failover after them. The sentinels do, and so do all other servers together.
+  if [ -n "$sentinels" ] && [ "$named_self$certain" != yesyes ]; then
+    { [ -z "$named" ] || [ -n "$named_self" ]; } && [ -n "$alive" ] && [ -z "$primaries" ] &&
+      [ "$silent$busy$refused" = "$unheard" ] || may_lead=''
+  fi
   choose_primary
   if [ -z "$chosen" ] || { [ "$voters" = 0 ] && [ -n "$unasked" ]; }; then
     judge_alone "${sentinels:+If the sentinels cannot promote it, see what 'lockstep doctor' says. }To promote it yourself:" \
@@ -363,7 +520,16 @@ judge_group() {
   elif [ -n "$own" ] && [ "$primary_holds" = nothing ]; then
     verdict 3 "The primary $primary is empty, and this server has data in $data, which it would lose as a replica." \
       "Stop that primary, or move the files away if the data may go."
+  elif [ -z "$certain" ] && among "$primary" "$restarted" && { [ -n "$sentinels" ] || ! leads_to "$follows" "$primary"; }; then
+    why="The primary $primary has started after the last write to $data, so its data may be older."
+    if [ -z "$sentinels$has_command" ]; then
+      verdict 0 "$why This server starts as configured."
+    else
+      verdict 3 "$why" "${sentinels:+Start the sentinels: they know the primary. }If this server has the newer data, stop $primary, \
+and start this one first. If not, move the files away."
+    fi
   else
+    [ -z "$own" ] || [ -z "$sentinels" ] || [ -n "$certain" ] || doubt="Too few sentinels confirm that $primary is the primary."
     arguments="--replicaof ${primary%:*} ${primary##*:}"
     verdict 0 "$primary is the primary. This server starts as its replica."
   fi
@@ -448,7 +614,7 @@ stop_clock() {
   clock=''
 } 2> /dev/null
 
-selves='' peers='' sentinels='' name='' nodes_file='' data='' patience=60 timeout=2 first='' cli='' clock='' own=''
+selves='' peers='' sentinels='' name='' nodes_file='' data='' patience=60 timeout=2 first='' first_file='' cli='' clock='' own=''
 user='' sentinel_user='' tls='' cacert='' cert='' key=''
 while [ $# -gt 0 ]; do
   option=$1
@@ -472,6 +638,7 @@ while [ $# -gt 0 ]; do
     --name) name=$value ;;
     --cluster) nodes_file=$value ;;
     --data) data=$value ;;
+    --first-file) first_file=$value ;;
     --cli) cli=$value ;;
     --user) user=$value ;;
     --sentinel-user) sentinel_user=$value ;;
@@ -492,6 +659,8 @@ done
 [ -z "$user" ] || [ -n "${REDISCLI_AUTH:-}" ] || misuse "--user needs its password in REDISCLI_AUTH."
 [ -z "$sentinel_user" ] || [ -n "${REDIS_SENTINEL_PASSWORD:-}" ] ||
   misuse "--sentinel-user needs its password in REDIS_SENTINEL_PASSWORD."
+[ -z "$first_file" ] || [ ! -s "$first_file" ] || misuse "$first_file is not empty. --first-file names a file that the guard may remove."
+[ -z "$first_file" ] || rm -f -- "$first_file" || misuse "Cannot remove $first_file, which must count for one start only."
 [ -n "$cli" ] || cli=$(command -v redis-cli || command -v valkey-cli) ||
   misuse "Found no redis-cli or valkey-cli on the PATH. Install one, or name it with --cli."
 # A client that does not run would look like servers that do not answer.
@@ -506,6 +675,8 @@ if [ -n "$nodes_file" ] && [ -e "$nodes_file" ]; then
   each_node note_known "$stored"
 fi
 [ -z "$data" ] || inspect_disk
+has_command=${1+yes}
+read_command "$@"
 
 trap stop_clock EXIT
 trap 'exit 129' HUP
@@ -527,19 +698,21 @@ done
 said=''
 while :; do
   looked='' alive='' answered='' primaries='' replicas='' holder='' unsure='' silent='' busy='' refused='' arguments=''
+  restarted='' named_self='' how='as configured' may_lead=yes doubt=''
   if [ -n "$nodes_file" ]; then judge_cluster; else judge_group; fi
-  case $code in 0 | 5) break ;; esac
+  case $code$doubt in 0 | 5) break ;; esac
+  if [ "$code" = 4 ] && [ -e "$first_file" ]; then first=yes && break; fi
   { [ "$patience" -gt 0 ] && kill -0 "$clock" 2> /dev/null; } || break
-  [ "$text" = "$said" ] || say "$text Waiting, for $patience s in all.${promote:+ $advice}"
-  said=$text
+  [ "${doubt:-$text}" = "$said" ] || say "${doubt:-$text} Waiting, for $patience s in all.${promote:+ $advice}"
+  said=${doubt:-$text}
   sleep 1
 done
 stop_clock
 
 # Only after the wait: a snapshot may be much older than what a silent replica holds.
-case $code:$own:$first in
-  4:snapshot:*) verdict 0 "$text This server has a snapshot in $data, and starts as configured." ;;
-  4:*:yes) verdict 0 "$text This server starts as configured, because of --first." ;;
+case $code:$own:$may_lead:$first in
+  4:snapshot:yes:*) verdict 0 "$text This server has a snapshot in $data, and starts $how." ;;
+  4:*:yes) verdict 0 "$text This server starts $how, because of --first." ;;
 esac
 if [ "$code" != 0 ]; then
   say "This server must not start. $text"
@@ -547,7 +720,6 @@ if [ "$code" != 0 ]; then
   [ -z "$promote" ] || printf '%s %s\n' "${promote%:*}" "${promote##*:}"
   exit "$code"
 fi
+[ $# = 0 ] || start "$@"
 say "$text"
-# shellcheck disable=SC2086  # three words or none
-[ $# = 0 ] || exec "$@" $arguments
 [ -z "$arguments" ] || printf '%s\n' "$arguments"

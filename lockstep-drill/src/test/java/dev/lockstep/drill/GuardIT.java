@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 import static org.junit.jupiter.api.Assumptions.abort;
 
+import dev.lockstep.drill.GuardShell.Ended;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
@@ -27,20 +28,12 @@ import org.junit.jupiter.api.io.TempDir;
 @Tag("long")
 @EnabledIfSystemProperty(named = "lockstep.guard", matches = "all")
 class GuardIT {
-    private static final String SECRET = "s3cret-word";
+    private static final String SECRET = GuardShell.SECRET;
 
     private final Map<String, String> environment = new HashMap<>(Map.of("REDISCLI_AUTH", SECRET));
 
     @TempDir
     Path folder;
-
-    private record Ended(int code, String out, String said) {
-        Ended with(int expected, String words) {
-            assertThat(code).as(said).isEqualTo(expected);
-            assertThat(said).contains(words).doesNotContain(SECRET);
-            return this;
-        }
-    }
 
     @BeforeEach
     void findTheClient() throws IOException {
@@ -309,27 +302,10 @@ class GuardIT {
     }
 
     private Ended guard(String options) throws Exception {
-        return shell("exec '" + Path.of("../deploy/guard.sh").toAbsolutePath() + "' --timeout 10 " + options);
+        return shell(GuardShell.GUARD + options);
     }
 
     private Ended shell(String line) throws Exception {
-        Path out = folder.resolve("out");
-        Path said = folder.resolve("said");
-        ProcessBuilder builder = new ProcessBuilder("/bin/sh", "-c", line)
-                .directory(folder.toFile())
-                .redirectOutput(out.toFile())
-                .redirectError(said.toFile());
-        builder.environment().putAll(environment);
-        builder.environment().put("PATH", folder + ":" + System.getenv("PATH"));
-        Process process = builder.start();
-        try {
-            assertThat(process.waitFor(120, SECONDS)).as(line).isTrue();
-            return new Ended(
-                    process.exitValue(),
-                    Files.readString(out).strip(),
-                    Files.readString(said).strip());
-        } finally {
-            process.destroy();
-        }
+        return new GuardShell(folder, environment).run(line);
     }
 }
