@@ -127,10 +127,13 @@ final class RepeatedComparison implements MeterBinder, AutoCloseable {
     public void bindTo(MeterRegistry registry) {
         Comparison shown = judged;
         if (shown != null) {
-            Gauge.builder("lockstep.verify.different", shown::different).register(registry);
+            Gauge.builder("lockstep.verify.different", shown::different)
+                    .description("Keys that differed in the copy's last comparison")
+                    .register(registry);
             Gauge.builder(
                             "lockstep.verify.age.seconds",
                             () -> Duration.between(shown.at(), Instant.now()).toMillis() / 1_000.0)
+                    .description("The age of the last comparison that gave a verdict")
                     .baseUnit("seconds")
                     .register(registry);
         }

@@ -72,7 +72,9 @@ class SyncServiceIT {
                             "secondsLeft");
                 });
                 String metrics = get(server, "metrics");
-                assertThat(metrics).contains("lockstep_verify_different 1.0");
+                assertThat(metrics)
+                        .contains("lockstep_verify_different 1.0")
+                        .doesNotContainPattern("(?m)^# HELP \\w+ *$");
                 Released.hasMeters("sync-meters", metrics.substring("200 ".length()));
 
                 assertThat(child.end("TERM")).isZero();

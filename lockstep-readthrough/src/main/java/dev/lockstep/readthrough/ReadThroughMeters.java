@@ -3,6 +3,7 @@ package dev.lockstep.readthrough;
 import io.micrometer.core.instrument.FunctionCounter;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.binder.MeterBinder;
+import java.util.Map;
 import java.util.function.LongSupplier;
 import java.util.function.Supplier;
 import java.util.function.ToLongFunction;
@@ -29,6 +30,15 @@ import java.util.function.ToLongFunction;
  * <p>Needs {@code io.micrometer:micrometer-core}, which this library does not bring along. Thread-safe.
  */
 public final class ReadThroughMeters implements MeterBinder {
+
+    private static final Map<String, String> HELP = Map.of(
+            "hits", "Reads that the cache has answered",
+            "loads", "Keys that the database was asked for",
+            "refreshes", "Keys that were reloaded before they expired",
+            "unfilled", "Reads whose value was loaded and not put into Redis",
+            "waits", "Reads that waited for another caller to load the same value",
+            "changes", "Transactions whose changes were reported",
+            "replica.answers", "Loads that a replica or a former primary has answered");
 
     private final String cache;
     private final Supplier<ReadThroughStats> stats;
@@ -64,6 +74,7 @@ public final class ReadThroughMeters implements MeterBinder {
     private FunctionCounter.Builder<?> counter(String name, ToLongFunction<ReadThroughStats> value) {
         // The registry holds its second argument weakly, so the function keeps it alive.
         return FunctionCounter.builder("lockstep.readthrough." + name, stats, any -> value.applyAsLong(stats.get()))
+                .description(HELP.get(name))
                 .tag("cache", cache);
     }
 }

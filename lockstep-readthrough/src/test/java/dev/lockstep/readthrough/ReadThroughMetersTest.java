@@ -22,6 +22,8 @@ class ReadThroughMetersTest {
     void theyTellWhatTheCacheTells() {
         AtomicReference<ReadThroughStats> now = new AtomicReference<>(new ReadThroughStats(0, 0, 0, 0, 0, 0, 0));
         new ReadThroughMeters("prices", now::get, () -> 8).bindTo(registry);
+        assertThat(registry.getMeters())
+                .allSatisfy(meter -> assertThat(meter.getId().getDescription()).isNotBlank());
         System.gc(); // a registry forgets what nobody else remembers
         assertThat(value("hits", "from", "redis")).isZero();
         now.set(new ReadThroughStats(10, 3, 4, 1, 2, 5, 6));

@@ -5,6 +5,7 @@ import io.micrometer.core.instrument.Gauge;
 import io.micrometer.core.instrument.MeterRegistry;
 import io.micrometer.core.instrument.binder.MeterBinder;
 import java.util.Locale;
+import java.util.Map;
 import java.util.function.Supplier;
 import java.util.function.ToDoubleFunction;
 import java.util.function.ToLongFunction;
@@ -32,6 +33,15 @@ import java.util.function.ToLongFunction;
  */
 public final class SyncMeters implements MeterBinder {
 
+    private static final Map<String, String> HELP = Map.of(
+            "lockstep.sync.lag.bytes", "How much of the source's stream the target lacks",
+            "lockstep.sync.lag.seconds", "How long the oldest pending write has waited in the copy",
+            "lockstep.sync.shards", "Shards of the source in this phase",
+            "lockstep.sync.hindered", "Shards that make no progress",
+            "lockstep.sync.in.step", "1 while the target holds all that the source was seen to have written",
+            "lockstep.sync.keys", "Keys of the latest snapshots that have been copied",
+            "lockstep.sync.units", "Commands and transactions that have been applied");
+
     private final Supplier<SyncProgress> progress;
 
     SyncMeters(Supplier<SyncProgress> progress) {
@@ -49,6 +59,7 @@ public final class SyncMeters implements MeterBinder {
         gauge(registry, "lockstep.sync.lag.seconds", "seconds", SyncMeters::lagSeconds);
         for (SyncProgress.Phase phase : SyncProgress.Phase.values()) {
             Gauge.builder("lockstep.sync.shards", () -> count(phase))
+                    .description(HELP.get("lockstep.sync.shards"))
                     .tag("phase", phase.name().toLowerCase(Locale.ROOT))
                     .register(registry);
         }
@@ -64,12 +75,14 @@ public final class SyncMeters implements MeterBinder {
 
     private void gauge(MeterRegistry registry, String name, String unit, ToDoubleFunction<SyncProgress> value) {
         Gauge.builder(name, () -> value.applyAsDouble(progress.get()))
+                .description(HELP.get(name))
                 .baseUnit(unit.isEmpty() ? null : unit)
                 .register(registry);
     }
 
     private void counter(MeterRegistry registry, String name, ToLongFunction<SyncProgress.Lane> value) {
         FunctionCounter.builder(name, progress, source -> sum(source.get(), value))
+                .description(HELP.get(name))
                 .register(registry);
     }
 

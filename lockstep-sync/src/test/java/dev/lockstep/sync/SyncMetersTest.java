@@ -20,6 +20,8 @@ class SyncMetersTest {
         AtomicReference<SyncProgress> now = new AtomicReference<>(new SyncProgress(Duration.ZERO, List.of()));
         SimpleMeterRegistry registry = new SimpleMeterRegistry();
         new SyncMeters(now::get).bindTo(registry);
+        assertThat(registry.getMeters())
+                .allSatisfy(meter -> assertThat(meter.getId().getDescription()).isNotBlank());
         assertThat(registry.get("lockstep.sync.in.step").gauge().value()).isZero();
         now.set(new SyncProgress(
                 Duration.ZERO,
