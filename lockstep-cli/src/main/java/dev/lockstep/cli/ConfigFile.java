@@ -13,6 +13,7 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.Locale;
 import java.util.Optional;
+import java.util.function.UnaryOperator;
 import java.util.regex.Pattern;
 import org.snakeyaml.engine.v2.api.LoadSettings;
 import org.snakeyaml.engine.v2.api.YamlUnicodeReader;
@@ -34,6 +35,9 @@ final class ConfigFile {
     private static final String QUOTE =
             "Put a value in 'quotes' if it has ': ' or ' #', ends with ':', or begins with a sign such as *";
 
+    /** A keyboard for Chinese types these in place of the signs of YAML. */
+    private static final Pattern FULL_WIDTH = Pattern.compile("(?m)^[^#\n]*?([，、；：【】])");
+
     /** What precedes a value on its line, and what follows it. The parser refuses tabs there. */
     private static final Pattern MARGIN = Pattern.compile("(?m)^[ \t]*+(?:[\\w-]++:|-)?[ \t]*+|\t++(?= *+(?:#|$))");
 
@@ -47,9 +51,12 @@ final class ConfigFile {
     record Entry(String where, String key, List<String> values, List<String> unquoted) {}
 
     private final Path file;
+    private final UnaryOperator<String> labels;
 
-    ConfigFile(Path file) {
+    /** @param labels gives the form of a key's values as the help shows it, such as {@code [NAME=]URI} */
+    ConfigFile(Path file, UnaryOperator<String> labels) {
         this.file = file;
+        this.labels = labels;
     }
 
     /** @throws IllegalArgumentException if the file cannot be read, or has another form */
@@ -59,7 +66,9 @@ final class ConfigFile {
                 .orElseThrow(
                         () -> new IllegalArgumentException(file + " is empty; expected lines such as 'listen: 9641'"));
         if (!(root instanceof MappingNode mapping)) {
-            throw bad(root.getStartMark(), "expected lines such as 'listen: 9641', with a space after the colon");
+            throw bad(
+                    root.getStartMark(),
+                    "expected lines such as 'listen: 9641', with a space after the colon" + fullWidth(yaml));
         }
         List<Entry> entries = new ArrayList<>();
         for (NodeTuple tuple : mapping.getValue()) {
@@ -85,6 +94,13 @@ final class ConfigFile {
     }
 
     private String text(String key, Node value, String yaml) {
+        String label = labels.apply(key);
+        if (value instanceof MappingNode && label.contains("=")) {
+            throw bad(
+                    value.getStartMark(),
+                    key + " has a name with a colon after it; expected '=' and no space, in a list such as ['"
+                            + label.replaceFirst("^\\[(\\w+=)]", "$1") + "']");
+        }
         if (!(value instanceof ScalarNode scalar)) {
             throw bad(value.getStartMark(), key + " has a nested value; expected text, or a list of texts. " + QUOTE);
         }
@@ -103,6 +119,16 @@ final class ConfigFile {
                             + " has \\x in double quotes, where YAML makes a character of it and not a byte; use 'single quotes'");
         }
         return isQuoted(value) ? scalar.getValue() : scalar.getValue().strip(); // YAML ends a block with a line break
+    }
+
+    private static String fullWidth(String yaml) {
+        return FULL_WIDTH
+                .matcher(yaml)
+                .results()
+                .findFirst()
+                .map(sign -> ". Line " + yaml.substring(0, sign.end()).lines().count() + " has the full-width sign "
+                        + sign.group(1) + ", where YAML knows only , : [ ]")
+                .orElse("");
     }
 
     private static boolean isQuoted(Node value) {
@@ -124,7 +150,7 @@ final class ConfigFile {
             // The scanner notices a missing colon or quote only lines later.
             throw bad(
                     e instanceof ScannerException ? e.getContextMark().or(e::getProblemMark) : e.getProblemMark(),
-                    "this is not one YAML document; expected lines such as 'listen: 9641'. " + QUOTE);
+                    "this is not one YAML document; expected lines such as 'listen: 9641'. " + QUOTE + fullWidth(yaml));
         } catch (YamlEngineException e) {
             throw new IllegalArgumentException(file + " has control characters; save it as plain text in UTF-8", e);
         }

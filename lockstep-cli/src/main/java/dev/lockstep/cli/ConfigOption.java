@@ -1,6 +1,7 @@
 package dev.lockstep.cli;
 
 import dev.lockstep.cli.ConfigFile.Entry;
+import dev.lockstep.topology.TypedPath;
 import java.lang.reflect.Field;
 import java.nio.file.Path;
 import java.util.ArrayList;
@@ -60,13 +61,14 @@ final class ConfigOption {
                 if (args.isEmpty()) {
                     throw new IllegalArgumentException("--config needs the name of a file");
                 }
-                Path file = Path.of(args.pop());
+                Path file = TypedPath.of(args.pop());
                 Set<ArgSpec> typed = stillToCome(args, command);
                 if (typed.contains(config)) {
                     throw new IllegalArgumentException("--config is given twice; expected one file");
                 }
                 typed.addAll(command.commandLine().getParseResult().matchedArgs());
-                taken.putAll(byArgument(new ConfigFile(file).read(), keys(command, config)));
+                Map<String, ArgSpec> keys = keys(command, config);
+                taken.putAll(byArgument(new ConfigFile(file, key -> label(keys.get(key))).read(), keys));
                 taken.keySet().removeAll(typed);
                 List<String> words = new ArrayList<>();
                 taken.forEach((argument, entry) ->
@@ -110,6 +112,10 @@ final class ConfigOption {
         return keys;
     }
 
+    private static String label(@Nullable ArgSpec argument) {
+        return argument == null ? "" : argument.paramLabel();
+    }
+
     private static Map<ArgSpec, Entry> byArgument(List<Entry> entries, Map<String, ArgSpec> keys) {
         Map<ArgSpec, Entry> seen = new LinkedHashMap<>();
         for (Entry entry : entries) {
@@ -127,6 +133,12 @@ final class ConfigOption {
             }
             if (entry.values().size() != 1 && !argument.isMultiValue()) {
                 throw bad(entry, "has a list; expected one value");
+            }
+            if (argument.isMultiValue()
+                    && entry.unquoted().stream().anyMatch(value -> value.matches("(?s).*[，、；].*"))) {
+                throw bad(
+                        entry,
+                        "has a full-width comma or semicolon, which separates nothing; write a list such as ['a', 'b'], or put the one value in 'quotes'");
             }
             if (argument.isMultiValue() && entry.unquoted().stream().anyMatch(value -> seemsSeveral(value, argument))) {
                 throw bad(

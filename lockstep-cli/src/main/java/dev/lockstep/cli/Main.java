@@ -4,6 +4,7 @@ import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
+import java.nio.file.Path;
 import picocli.CommandLine;
 import picocli.CommandLine.Help.Ansi;
 
@@ -28,6 +29,7 @@ public final class Main {
     static CommandLine commandLine() {
         Failures failures = new Failures();
         CommandLine commandLine = new CommandLine(new LockstepCommand())
+                .registerConverter(Path.class, new PathConverter())
                 .setCommandName(Output.commandName())
                 .setColorScheme(CommandLine.Help.defaultColorScheme(Ansi.OFF))
                 .setUsageHelpWidth(80)

@@ -67,7 +67,7 @@ final class ServiceOptions {
      */
     @Nullable
     Access access() {
-        return listen == null ? null : Access.of(listen, token.read());
+        return listen == null ? null : token.access(listen);
     }
 
     @Nullable

@@ -5,7 +5,6 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.Arrays;
 import java.util.List;
-import java.util.regex.Matcher;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
@@ -40,14 +39,12 @@ record Source(@Nullable Deployment deployment, List<Path> files) {
                                     .toList());
         }
 
-        /** A shell does not expand {@code ~} in the middle of a word. */
         private static Path path(String text) {
-            String path = text.replaceFirst(FILE, "")
-                    .replaceFirst("^~(?=/)", Matcher.quoteReplacement(System.getProperty("user.home")));
+            String path = text.replaceFirst(FILE, "");
             if (path.isEmpty()) {
                 throw new TypeConversionException("a path is empty; expected one such as file:dump.rdb");
             }
-            return Path.of(path);
+            return new PathConverter().convert(path);
         }
     }
 }

@@ -1,6 +1,8 @@
 package dev.lockstep.cli;
 
 import dev.lockstep.topology.SecretFile;
+import dev.lockstep.watch.Access;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
@@ -17,11 +19,23 @@ final class TokenOption {
             order = 41)
     private @Nullable Path file;
 
+    /** @throws IllegalArgumentException if the address or the token is unfit */
+    Access access(String listen) {
+        // A shell's <(command) can be read only once.
+        return file != null && Files.isRegularFile(file)
+                ? Access.withChangingToken(listen, secret(file)::read)
+                : Access.of(listen, read());
+    }
+
+    private static SecretFile secret(Path file) {
+        return new SecretFile("--token-file", file, "in LOCKSTEP_TOKEN");
+    }
+
     /** Null if the user gave none. */
     @Nullable
     String read() {
         if (file != null) {
-            return new SecretFile("--token-file", file, "in LOCKSTEP_TOKEN").read();
+            return secret(file).read();
         }
         String variable = System.getenv("LOCKSTEP_TOKEN");
         return variable == null || variable.isBlank() ? null : variable.strip();

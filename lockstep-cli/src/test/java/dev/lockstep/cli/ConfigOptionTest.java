@@ -90,6 +90,9 @@ class ConfigOptionTest {
             exclude: a:*, b:*    | exclude seems to have several values in one
             exclude: a:*,b:*     | exclude seems to have several values in one
             exclude: [a:* b:*]   | exclude seems to have several values in one
+            exclude: [a:*，b:*]  | exclude has a full-width comma
+            databases: 0、1      | databases has a full-width comma
+            spool: $STATE/spool  | spool is wrong: the path begins with $STATE
             exclude: “a:*”       | exclude begins with a typographic quote
             exclude: "\\xff*"     | exclude has \\x in double quotes
             """)
@@ -120,6 +123,27 @@ class ConfigOptionTest {
         ParseResult parsed = parse("sync", "--config", file(PAIR + lines + "\n"));
         assertThat(values(parsed, "--exclude")).containsExactly("a, b");
         assertThat(parsed.matchedOptionValue("--copy-name", "name")).isEqualTo("name");
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
+            deployments: [shop: redis://:s3cret@a] | in a list such as ['NAME=URI']
+            backup: {nightly: s3cret}              | in a list such as ['NAME=FOLDER']
+            deployments: [redis://a，redis://b]    | deployments has a full-width comma
+            copy: ['s3cret'，'b']                  | Line 1 has the full-width sign ，
+            listen：9640                           | Line 1 has the full-width sign ：
+            """)
+    void aMistakeInTheFileOfWatchGetsTheRightForm(String line, String message) throws IOException {
+        Run run = Run.of("watch", "--config", file(line + "\n"));
+        assertThat(run.code()).isEqualTo(2);
+        assertThat(run.err()).contains(message).doesNotContain("s3cret");
+    }
+
+    @Test
+    void aTildeIsTheHomeInTheFileAndAfterAnOption() throws IOException {
+        ParseResult parsed = parse("watch", "--config", file("history: ~/history\n"), "--token-file=~/token");
+        assertThat(parsed.matchedOptionValue("--history", temp)).isAbsolute().hasFileName("history");
+        assertThat(parsed.matchedOptionValue("--token-file", temp)).isAbsolute().hasFileName("token");
     }
 
     @Test

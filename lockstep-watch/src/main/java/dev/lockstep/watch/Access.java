@@ -8,24 +8,31 @@ import java.net.UnknownHostException;
 import java.security.MessageDigest;
 import java.util.Base64;
 import java.util.Locale;
+import java.util.function.Supplier;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
 
 /** Where a web server listens, and which requests it answers. Only this machine may ask without a token. */
 public final class Access {
 
+    private static final Logger LOG = LoggerFactory.getLogger(Access.class);
     private static final Pattern ADDRESS = Pattern.compile("(?:(\\[[^\\]]+]|[^:/\\s]*):)?(\\d{1,5})");
     private static final Pattern THIS_MACHINE = Pattern.compile("(localhost|127(\\.\\d{1,3}){3}|\\[::1])(:\\d+)?");
     private static final Pattern TOKEN = Pattern.compile("[!-~]{16,512}");
     static final int LAST_PORT = 65_535;
 
     private final InetSocketAddress address;
-    private final @Nullable String token;
+    private final @Nullable Supplier<String> source;
+    private volatile @Nullable String token;
+    private volatile @Nullable String warned;
 
-    private Access(InetSocketAddress address, @Nullable String token) {
+    private Access(InetSocketAddress address, @Nullable String token, @Nullable Supplier<String> source) {
         this.address = address;
         this.token = token;
+        this.source = source;
     }
 
     /**
@@ -47,7 +54,20 @@ public final class Access {
                     + ", so it needs a token. Name a file that has one with --token-file, or listen on 127.0.0.1");
         }
         return new Access(
-                new InetSocketAddress(host, Integer.parseInt(parts.group(2))), token == null ? null : checked(token));
+                new InetSocketAddress(host, Integer.parseInt(parts.group(2))),
+                token == null ? null : checked(token),
+                null);
+    }
+
+    /**
+     * As {@link #of}, with a token that is read again for each request. While the source has no fit token, perhaps since its file is
+     * being written, the previous one counts.
+     *
+     * @param source throws IllegalArgumentException if it has no token
+     */
+    public static Access withChangingToken(String listen, Supplier<String> source) {
+        Access first = of(listen, source.get());
+        return new Access(first.address, first.token, source);
     }
 
     /** Returns the token if a header can carry it, and it is too long to be guessed. */
@@ -70,6 +90,18 @@ public final class Access {
 
     @Nullable
     String token() {
+        if (source != null) {
+            try {
+                token = checked(source.get());
+                warned = null;
+            } catch (IllegalArgumentException e) {
+                String why = String.valueOf(e.getMessage());
+                if (!why.equals(warned)) {
+                    warned = why;
+                    LOG.warn("{}. Lockstep keeps the previous token", why);
+                }
+            }
+        }
         return token;
     }
 
@@ -90,10 +122,12 @@ public final class Access {
 
     /** Whether the header has the token: as a bearer token, or as the password that a browser asks for. */
     boolean admits(@Nullable String authorization) {
-        return token == null
+        String expected = token();
+        return expected == null
                 || (authorization != null
                         && MessageDigest.isEqual(
-                                token.getBytes(UTF_8), secretIn(authorization).getBytes(UTF_8)));
+                                expected.getBytes(UTF_8),
+                                secretIn(authorization).getBytes(UTF_8)));
     }
 
     private static String secretIn(String authorization) {
