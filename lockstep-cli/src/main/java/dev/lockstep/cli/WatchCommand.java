@@ -1,7 +1,7 @@
 package dev.lockstep.cli;
 
 import dev.lockstep.topology.Deployment;
-import dev.lockstep.watch.Access;
+import dev.lockstep.topology.TypedPath;
 import dev.lockstep.watch.Watch;
 import dev.lockstep.watch.WatchSettings;
 import java.nio.file.Path;
@@ -129,7 +129,7 @@ final class WatchCommand implements Callable<Integer> {
         if (deployments.isEmpty() && copies.isEmpty() && backups.isEmpty()) {
             throw new IllegalArgumentException("Nothing to watch. Name a deployment, such as redis://127.0.0.1:6379");
         }
-        WatchSettings settings = alarms.addTo(new WatchSettings(Access.of(listen, token.read()), history));
+        WatchSettings settings = alarms.addTo(new WatchSettings(token.access(listen), history));
         for (String text : deployments) {
             Named named = Named.uri(text);
             settings.deployment(named.name(), Deployment.parse(named.value(), System.getenv()));
@@ -140,7 +140,7 @@ final class WatchCommand implements Callable<Integer> {
         }
         for (String text : backups) {
             Named named = Named.folder(text);
-            Path folder = Path.of(named.value());
+            Path folder = TypedPath.of(named.value());
             settings.backup(named.name(), folder, () -> backupAge.examine(folder));
         }
         accepted.read().forEach(settings::accept);

@@ -344,7 +344,7 @@ record DeploymentUri(String uri) {
 
     private static Path path(String option, String name) {
         try {
-            return Path.of(name);
+            return TypedPath.of(name);
         } catch (InvalidPathException e) {
             throw new IllegalArgumentException(option + " is not a file name: " + e.getReason(), e);
         }

@@ -10,6 +10,7 @@ import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.Executor;
 import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 import tools.jackson.core.JacksonException;
 
@@ -21,12 +22,12 @@ final class FollowedCopy {
 
     private final String name;
     private final URI url;
-    private final @Nullable String token;
+    private final Supplier<@Nullable String> token;
     private final CopyRules rules;
     private final AtomicBoolean asking = new AtomicBoolean();
     private volatile CopyView view;
 
-    FollowedCopy(String name, URI url, @Nullable String token, Duration mostLag, List<Issue> stored) {
+    FollowedCopy(String name, URI url, Supplier<@Nullable String> token, Duration mostLag, List<Issue> stored) {
         this.name = name;
         this.url = url;
         this.token = token;
@@ -67,7 +68,8 @@ final class FollowedCopy {
     }
 
     private CopyState ask() throws IOException {
-        Reply reply = Http.get(URI.create(url.toString().replaceFirst("/+$", "") + CopyState.PATH), token, TIMEOUT);
+        Reply reply =
+                Http.get(URI.create(url.toString().replaceFirst("/+$", "") + CopyState.PATH), token.get(), TIMEOUT);
         if (reply.status() < 0) { // no HTTP
             throw new IOException(NO_SYNC);
         }

@@ -93,7 +93,7 @@ public final class Watch implements AutoCloseable {
             stored.forEach((name, each) -> told.put(name, each.told()));
             settings.copies.forEach((name, url) -> {
                 List<Issue> issues = stored.getOrDefault(name, Stored.EMPTY).present();
-                copies.add(new FollowedCopy(name, url, settings.access.token(), settings.copyLag, issues));
+                copies.add(new FollowedCopy(name, url, settings.access::token, settings.copyLag, issues));
             });
             settings.backups.forEach((name, backup) -> {
                 List<Issue> issues = stored.getOrDefault(name, Stored.EMPTY).present();

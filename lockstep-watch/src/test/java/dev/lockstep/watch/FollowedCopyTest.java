@@ -71,7 +71,7 @@ class FollowedCopyTest {
                     .start();
             Issue before = new Issue("copy-unreachable", "error", "the copy x", null, null, "", "", "", Instant.EPOCH);
             URI url = URI.create("http://127.0.0.1:" + server.getLocalPort());
-            FollowedCopy copy = new FollowedCopy("x", url, null, Duration.ofSeconds(10), List.of(before));
+            FollowedCopy copy = new FollowedCopy("x", url, () -> null, Duration.ofSeconds(10), List.of(before));
             copy.duty(Runnable::run, Clock.systemUTC());
             return copy.view();
         }
