@@ -21,6 +21,22 @@ tests:
           - {labels: '{alertname="LockstepError"}', value: 1}
           - {labels: '{alertname="LockstepWarning"}', value: 1}
 
+  - name: lost data and a lagging replica are one alert each, and an accepted finding is none
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_finding{name="shop", code="data-lost", severity="error", where="slots 0-5460"}', values: _x2 1x10}
+      - {series: 'lockstep_data_losses_total{name="shop"}', values: 0 0 1x10}
+      - {series: 'lockstep_keys{name="shop", shard="a", label="slots 0-5460"}', values: 10000 10000 0x10}
+      - {series: 'lockstep_finding{name="shop", code="replica-lagging", severity="warn", where="a:1"}', values: 1x10}
+      - {series: 'lockstep_replica_lag_seconds{name="shop", shard="a", server="a:1"}', values: 110x10}
+      - {series: 'lockstep_finding_accepted{name="shop", code="empty-restart", severity="error", where="a:2"}', values: 1x10}
+    promql_expr_test:
+      - expr: count by (alertname, code) (ALERTS{alertstate="firing"})
+        eval_time: 8m
+        exp_samples:
+          - {labels: '{alertname="LockstepError", code="data-lost"}', value: 1}
+          - {labels: '{alertname="LockstepWarning", code="replica-lagging"}', value: 1}
+
   - name: a failover that watch and two instances count is one alert
     interval: 1m
     input_series:
@@ -71,6 +87,7 @@ tests:
     interval: 1m
     input_series:
       - {series: 'lockstep_alarms_failed_total{job="w", instance="w"}', values: 0 1 1 stale}
+      - {series: 'lockstep_health{job="w", instance="w", name="shop"}', values: 0 0 0 stale}
       - {series: 'up{job="w", instance="w"}', values: 1 1 1 0x30}
       - {series: 'up{job="app", instance="a"}', values: 0x30}
     promql_expr_test:
@@ -80,6 +97,48 @@ tests:
           - {labels: '{alertname="LockstepAlarmsFail"}', value: 1}
       - expr: *firing
         eval_time: 25m
+        exp_samples:
+          - {labels: '{alertname="LockstepDown"}', value: 1}
+
+  - name: the pod of a watch is gone until another has its name, whatever else the job has
+    interval: 1m
+    input_series:
+      - {series: 'up{job="pods", instance="old"}', values: 1x4 stale}
+      - {series: 'lockstep_health{job="pods", instance="old", name="shop"}', values: 0x4 stale}
+      - {series: 'lockstep_health{job="pods", instance="old", name="retired"}', values: 0x4 stale}
+      - {series: 'up{job="pods", instance="other"}', values: 1x40}
+      - {series: 'lockstep_health{job="pods", instance="other", name="sessions"}', values: 0x40}
+      - {series: 'up{job="pods", instance="new"}', values: _x10 0x9 1x20}
+      - {series: 'lockstep_health{job="pods", instance="new", name="shop"}', values: _x20 0x20}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 8m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 18m
+        exp_samples:
+          - {labels: '{alertname="LockstepGone"}', value: 1}
+      - expr: *firing
+        eval_time: 30m
+        exp_samples: []
+
+  - name: the pod of a sync is gone, replaced, and then down
+    interval: 1m
+    input_series:
+      - {series: 'up{job="s", instance="old"}', values: 1x4 stale}
+      - {series: 'lockstep_sync_hindered{job="s", instance="old"}', values: 0x4 stale}
+      - {series: 'up{job="s", instance="new"}', values: _x20 1x9 0x20}
+      - {series: 'lockstep_sync_hindered{job="s", instance="new"}', values: _x20 0x9 stale}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 18m
+        exp_samples:
+          - {labels: '{alertname="LockstepGone"}', value: 1}
+      - expr: *firing
+        eval_time: 28m
+        exp_samples: []
+      - expr: *firing
+        eval_time: 45m
         exp_samples:
           - {labels: '{alertname="LockstepDown"}', value: 1}
 

@@ -3,7 +3,8 @@
 groups:
   - name: lockstep-watch
     rules:
-      # Findings cover servers, sentinels, copies and backups, so the other meters of watch need no rule.
+      # Findings cover lost data, lag, servers, sentinels, copies and backups, so the other meters of watch need no rule.
+      # An accepted finding is not among them.
       - alert: LockstepError
         expr: lockstep_finding{severity="error"} == 1
         for: 1m
@@ -39,6 +40,22 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: 'The watch or sync at {{ $labels.instance }} does not answer. Read its log, and start it again.'
+      # Prometheus drops the target of a pod that is gone, so up is not 0 but absent. A new pod is another instance: a watch counts as
+      # replaced if a target has one of its names, and a sync if its job has one. The alert ends after a day; silence a planned end.
+      - alert: LockstepGone
+        expr: |
+          group by (job) (
+            last_over_time(lockstep_health[1d]) unless on (job, instance) (
+              last_over_time(lockstep_health[1d]) and on (name)
+              (lockstep_health or last_over_time(lockstep_health[1d]) and on (job, instance) up == 0)
+            )
+            or last_over_time(lockstep_sync_hindered[1d]) unless on (job)
+            (lockstep_sync_hindered or last_over_time(lockstep_sync_hindered[1d]) and on (job, instance) up)
+          )
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: 'A watch or sync of the job {{ $labels.job }} is gone, and none has taken its place. Find out why it does not start.'
 
   # Watch repeats some meters of a copy, but not lockstep_sync_hindered and lockstep_verify_age_seconds. So these rules leave its
   # copies to the findings. They also report only the cause: a hindered copy is not reported as behind, too.
