@@ -1,4 +1,5 @@
-# The page, metrics and alarms, with a history that outlives the pod. It needs the same secret as sync.yaml.
+# The page, metrics and alarms, with a history that outlives the pod. It needs the same secret as sync.yaml,
+# and a secret "lockstep-alarm" with the key url.
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -9,6 +10,8 @@ data:
       - 'source=redis://source.example:6379?passwordFile=/run/secrets/lockstep/source-password'
     copy:
       - 'standby=http://lockstep-sync:9641'
+    alarm:
+      - 'slack=file:/run/secrets/lockstep-alarm/url'
     listen: '0.0.0.0:9640'
     token-file: /run/secrets/lockstep/token
 ---
@@ -75,6 +78,7 @@ spec:
           volumeMounts:
             - {name: config, mountPath: /etc/lockstep, readOnly: true}
             - {name: secrets, mountPath: /run/secrets/lockstep, readOnly: true}
+            - {name: alarm, mountPath: /run/secrets/lockstep-alarm, readOnly: true}
             - {name: state, mountPath: /var/lib/lockstep}
             - {name: tmp, mountPath: /tmp}
       volumes:
@@ -84,6 +88,10 @@ spec:
         - name: secrets
           secret:
             secretName: lockstep
+            defaultMode: 0440
+        - name: alarm
+          secret:
+            secretName: lockstep-alarm
             defaultMode: 0440
         - name: state
           persistentVolumeClaim:

@@ -65,6 +65,7 @@
       <directory>../deploy/systemd</directory>
       <includes>
         <include>*.yaml</include>
+        <include>*.conf</include>
       </includes>
       <outputDirectory>share/doc/lockstep/examples</outputDirectory>
       <fileMode>0644</fileMode>
