@@ -425,7 +425,8 @@
             <groups>${tests.only}</groups>
             <excludedGroups>${tests.without}</excludedGroups>
             <properties>
-              <!-- Tests on real servers wait more than they compute, so several run at a time; a class whose tests share servers says SAME_THREAD. -->
+              <!-- Tests on real servers wait more than they compute, so several run at a time; a class whose tests share servers says SAME_THREAD.
+                   All such classes run one after another, so a slow one takes a @ResourceLock with its own name instead. -->
               <configurationParameters>
                 junit.jupiter.execution.parallel.enabled = true
                 junit.jupiter.execution.parallel.mode.default = concurrent

@@ -104,6 +104,7 @@ class CopyControlIT {
         }
     }
 
+    @Tag("full")
     @Test
     void aCopyThatTakesAwayWhatItsEmptySourceLacksIsFoundThoughBothAreEqualAtTheEnd() throws InterruptedException {
         CopyResult result = new CopyDrill(brief(CopyFault.EMPTY_SOURCE), Emptying.class, target -> {}).run();
@@ -119,6 +120,7 @@ class CopyControlIT {
                 });
     }
 
+    @Tag("full")
     @Test
     void aCopyThatEndsAtTheLossAndGoesOnOnceItIsAcceptedIsValid() throws InterruptedException {
         CopyResult result = new CopyDrill(brief(CopyFault.EMPTY_SOURCE)).run();

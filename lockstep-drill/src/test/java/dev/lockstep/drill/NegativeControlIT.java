@@ -61,6 +61,7 @@ class NegativeControlIT {
         return VerdictTable.count(client, anomaly);
     }
 
+    @Tag("full")
     @ParameterizedTest
     @EnumSource(names = {"SENTINEL", "CLUSTER"})
     void findsAClientThatReadsAnyReplica(DrillSettings.Topology topology) throws Exception {

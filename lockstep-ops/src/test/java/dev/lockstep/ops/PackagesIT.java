@@ -54,6 +54,7 @@ class PackagesIT {
         }
     }
 
+    @Tag("full")
     @ParameterizedTest
     @EnumSource
     void installingMakesAClassArchiveThatTheCommandUsesAndDoesNotNeed(Kind kind) throws Exception {
@@ -75,6 +76,7 @@ class PackagesIT {
         assertThat(installed.prefix()).doesNotExist();
     }
 
+    @Tag("full")
     @Test
     void upTakesTheServerOfThePathOrSaysWhatToInstall() throws Exception {
         Installation installed = new Installation(Kind.TAR, folder);

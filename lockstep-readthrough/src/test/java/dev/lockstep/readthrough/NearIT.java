@@ -77,6 +77,7 @@ class NearIT {
         }
     }
 
+    @Tag("full")
     @Test
     void isNeverOlderInAClusterWhoseSlotsMove() throws Exception {
         TestDatabase database = TestDatabase.all().findFirst().orElseThrow();

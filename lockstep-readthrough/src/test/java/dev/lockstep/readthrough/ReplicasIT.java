@@ -99,6 +99,7 @@ class ReplicasIT {
         }
     }
 
+    @Tag("full")
     @Test
     void afterASwitchoverWritersGoOnAndOldConnectionsSpoilNothing() throws Exception {
         DatabasePair pair = pair();

@@ -20,8 +20,7 @@ import org.junit.jupiter.api.TestFactory;
 import org.junit.jupiter.api.TestInstance;
 import org.junit.jupiter.api.TestInstance.Lifecycle;
 import org.junit.jupiter.api.function.ThrowingConsumer;
-import org.junit.jupiter.api.parallel.Execution;
-import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.junit.jupiter.api.parallel.ResourceLock;
 import org.springframework.beans.factory.support.AbstractBeanDefinition;
 import org.springframework.boot.autoconfigure.AutoConfigurations;
 import org.springframework.boot.autoconfigure.cache.CacheAutoConfiguration;
@@ -35,7 +34,7 @@ import org.springframework.data.redis.connection.lettuce.LettucePoolingClientCon
  * Each call of Spring Data gives over Lockstep what it gives over Lettuce, on the same servers. The application has two factories:
  * that of Spring Boot, and one with a pool for another server.
  */
-@Execution(ExecutionMode.SAME_THREAD)
+@ResourceLock("SpringDataIT")
 @TestInstance(Lifecycle.PER_CLASS)
 @Tag("long")
 class SpringDataIT {

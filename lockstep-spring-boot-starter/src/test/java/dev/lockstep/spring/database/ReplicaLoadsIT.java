@@ -19,8 +19,7 @@ import org.apache.ibatis.session.SqlSession;
 import org.apache.ibatis.session.SqlSessionFactory;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
-import org.junit.jupiter.api.parallel.Execution;
-import org.junit.jupiter.api.parallel.ExecutionMode;
+import org.junit.jupiter.api.parallel.ResourceLock;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.ValueSource;
 import org.springframework.cache.Cache;
@@ -41,7 +40,7 @@ import org.springframework.transaction.support.TransactionTemplate;
 
 /** A load that a replica has answered is not kept, however the method reads. */
 @Tag("long")
-@Execution(ExecutionMode.SAME_THREAD)
+@ResourceLock("ReplicaLoadsIT")
 class ReplicaLoadsIT {
 
     /** Can lead to another server than the one that the cache's own connection has, as old connections of a pool do. */
