@@ -4,6 +4,7 @@ import dev.lockstep.doctor.Acceptance;
 import dev.lockstep.doctor.BackupReport;
 import dev.lockstep.doctor.Finding;
 import dev.lockstep.doctor.Report;
+import dev.lockstep.topology.ShellText;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
@@ -56,9 +57,10 @@ final class AcceptedFindings {
     /** One line for each; none if nothing was accepted. */
     List<AttributedString> lines() {
         Stream<String> entries = all.stream()
-                .map(each -> "  " + each.name + ": " + each.finding.code() + " at " + each.finding.where()
-                        + (each.until == null ? "" : ", until " + each.until) + ": "
-                        + each.finding.seen().replace('\n', ' '));
+                .map(each -> "  "
+                        + ShellText.remark(each.name + ": " + each.finding.code() + " at " + each.finding.where()
+                                + (each.until == null ? "" : ", until " + each.until) + ": "
+                                + each.finding.seen().replace('\n', ' ')));
         return all.isEmpty()
                 ? List.of()
                 : Stream.concat(Stream.of("Accepted:"), entries)

@@ -2,6 +2,7 @@ package dev.lockstep.cli;
 
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.TypedPath;
+import dev.lockstep.watch.Access;
 import dev.lockstep.watch.Watch;
 import dev.lockstep.watch.WatchSettings;
 import java.nio.file.Path;

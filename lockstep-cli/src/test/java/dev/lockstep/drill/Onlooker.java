@@ -42,7 +42,8 @@ final class Onlooker implements AutoCloseable {
         String url = "http://127.0.0.1:" + receiver.getAddress().getPort() + "/";
         watch = Watch.start(new WatchSettings(Access.of("0", null), history)
                 .deployment("shop", Deployment.parse(uri))
-                .alarmUrl(url).alarm("slack=" + url, Map.of()));
+                .alarmUrl(url)
+                .alarm("slack=" + url, Map.of()));
     }
 
     JsonNode state() {

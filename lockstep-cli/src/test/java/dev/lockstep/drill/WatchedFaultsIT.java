@@ -1,10 +1,5 @@
 package dev.lockstep.drill;
 
-import dev.lockstep.drill.DrillEndpoint;
-import dev.lockstep.drill.DrillListener;
-import dev.lockstep.drill.DrillSettings;
-import dev.lockstep.drill.FaultKind;
-
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.awaitility.Awaitility.await;
 

@@ -75,7 +75,7 @@ final class FailoverRules {
                     notes.warn(
                             replica.where(),
                             "replica " + replica.where() + " follows another primary, " + info.primary(),
-                            "It serves that server's data, which replaces all data of " + shard.name()
+                            "It serves that server's data, which replaces all data of " + shard.where()
                                     + " if it takes over",
                             new Cure()
                                     .choice(

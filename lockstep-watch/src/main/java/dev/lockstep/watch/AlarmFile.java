@@ -1,14 +1,8 @@
 package dev.lockstep.watch;
 
-import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
 import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
-import static java.nio.file.StandardOpenOption.CREATE;
-import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
-import static java.nio.file.StandardOpenOption.WRITE;
 
 import java.io.IOException;
-import java.nio.ByteBuffer;
-import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -83,16 +77,8 @@ final class AlarmFile {
         if (closed) {
             return true;
         }
-        Path part = Path.of(file + ".part");
         try {
-            try (FileChannel out = FileChannel.open(part, CREATE, WRITE, TRUNCATE_EXISTING)) {
-                ByteBuffer bytes = ByteBuffer.wrap(Json.MAPPER.writeValueAsBytes(content.get()));
-                while (bytes.hasRemaining()) {
-                    out.write(bytes);
-                }
-                out.force(false);
-            }
-            Files.move(part, file, ATOMIC_MOVE);
+            WholeFile.replace(file, content.get());
             failing = false;
         } catch (IOException e) {
             if (!failing && !Thread.currentThread().isInterrupted()) {

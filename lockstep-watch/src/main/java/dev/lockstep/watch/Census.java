@@ -20,6 +20,7 @@ import org.jspecify.annotations.Nullable;
  * @param lapsed how many keys have expired or were evicted since its start
  * @param loaded how many keys it found on its disk at its start
  * @param changes since its last save
+ * @param commands since its start, or since {@code CONFIG RESETSTAT}; so are the flushes
  * @param health changes when it begins or ends to refuse writes
  */
 record Census(
@@ -39,6 +40,7 @@ record Census(
         long usedBytes,
         long maxBytes,
         long changes,
+        long commands,
         long flushAlls,
         long flushDbs,
         long fullCopies,
@@ -91,6 +93,7 @@ record Census(
                 used,
                 limit,
                 number(info, "rdb_changes_since_last_save"),
+                number(info, "total_commands_processed"),
                 calls(info, "flushall"),
                 calls(info, "flushdb"),
                 number(info, "sync_full"),

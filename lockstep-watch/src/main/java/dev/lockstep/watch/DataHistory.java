@@ -1,5 +1,6 @@
 package dev.lockstep.watch;
 
+import dev.lockstep.topology.Node;
 import dev.lockstep.topology.Shard;
 import java.time.Duration;
 import java.time.Instant;
@@ -14,6 +15,7 @@ import java.util.Objects;
 import java.util.Optional;
 import java.util.Set;
 import java.util.TreeMap;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** The data of one deployment's shards, and what they have lost within a day. Thread-safe. */
@@ -91,6 +93,12 @@ final class DataHistory {
             noted.put(shard.name(), census);
             news++;
         }
+        return found == null ? null : add(found);
+    }
+
+    /** See {@link ShardData#followFormer}. */
+    synchronized @Nullable Loss followFormer(Shard shard, Function<Node, List<Census>> answers) {
+        Loss found = of(shard.name()).followFormer(shard, answers);
         return found == null ? null : add(found);
     }
 

@@ -36,11 +36,9 @@ final class FollowedData {
     WatchState.@Nullable Data look(Shard shard, long now) {
         Node primary = shard.primary();
         for (Census census : primary == null ? List.<Census>of() : censuses.take(primary)) {
-            Loss loss = history.data.take(census, shard);
-            if (loss != null) {
-                history.add(Event.of(now, loss));
-            }
+            note(history.data.take(census, shard), now);
         }
+        note(history.data.followFormer(shard, censuses::take), now);
         WatchState.Data data =
                 history.data.show(shard, now - censuses.interval().toMillis() - LATE_MILLIS, now);
         notChecked.remove(shard.name());
@@ -52,6 +50,12 @@ final class FollowedData {
                     new NotChecked(Loss.CODE, primary.address().toString(), "its INFO does not count its keys"));
         }
         return data;
+    }
+
+    private void note(@Nullable Loss loss, long now) {
+        if (loss != null) {
+            history.add(Event.of(now, loss));
+        }
     }
 
     /** Forgets the shards that are gone, and the answers that nobody has taken for long. */

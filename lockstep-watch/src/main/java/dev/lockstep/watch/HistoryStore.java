@@ -1,15 +1,12 @@
 package dev.lockstep.watch;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
-import static java.nio.file.StandardCopyOption.ATOMIC_MOVE;
 import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
 import static java.nio.file.StandardOpenOption.CREATE;
-import static java.nio.file.StandardOpenOption.TRUNCATE_EXISTING;
 import static java.nio.file.StandardOpenOption.WRITE;
 
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.channels.Channels;
 import java.nio.channels.FileChannel;
 import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.Files;
@@ -22,7 +19,6 @@ import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 import tools.jackson.core.JacksonException;
-import tools.jackson.core.StreamWriteFeature;
 
 /** The folder with one file for each deployment and copy. A file is replaced whole, so a crash leaves the one before. */
 final class HistoryStore implements AutoCloseable {
@@ -155,19 +151,10 @@ final class HistoryStore implements AutoCloseable {
 
     /** Logs a failure once: a full disk must not stop the page or the alarms. */
     synchronized void save(String name, Stored stored) {
-        Path part = folder.resolve("part");
         try {
-            try (FileChannel out = FileChannel.open(part, CREATE, WRITE, TRUNCATE_EXISTING)) {
-                // As a stream, since the file of a large cluster has megabytes.
-                Json.MAPPER
-                        .writer()
-                        .without(StreamWriteFeature.AUTO_CLOSE_TARGET)
-                        .writeValue(Channels.newOutputStream(out), stored);
-                out.force(false);
-            }
-            Files.move(part, file(name), ATOMIC_MOVE);
+            WholeFile.replace(file(name), stored);
             failing = false;
-        } catch (IOException | JacksonException e) {
+        } catch (IOException e) {
             if (!failing) {
                 LOG.warn("Cannot write the history to {} ({}). It is kept in memory meanwhile", folder, e.toString());
             }

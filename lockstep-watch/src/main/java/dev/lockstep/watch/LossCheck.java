@@ -6,7 +6,6 @@ import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
-import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -153,32 +152,31 @@ final class LossCheck {
         return Instant.ofEpochSecond(millis / 1_000);
     }
 
-    /** FLUSHDB may have hit a database without keys. A server that does not count its commands shows a flush only by its keys. */
+    /** A server that does not count its commands, or whose counters were just reset, shows a flush only by its keys. */
     private boolean isFlushed(Census before, Census now, long expected) {
-        if (now.flushAlls() < 0) {
+        boolean reset = now.commands() < before.commands();
+        if (now.flushAlls() < 0 || (reset && now.flushAlls() + now.flushDbs() == 0)) {
             return !stored && expected >= FEW && now.keys() <= expected / 100;
         }
-        Map<Integer, Long> had = Objects.requireNonNull(before.databases());
-        Map<Integer, Long> has = Objects.requireNonNull(now.databases());
-        // A flush counts each key as a change. That shows it also if the applications have written all keys again.
-        long changes = stored ? 0 : now.changes() - before.changes();
-        boolean emptied = had.entrySet().stream()
-                .anyMatch(database -> has.getOrDefault(database.getKey(), 0L) < database.getValue() * 0.9
-                        || changes >= 2 * database.getValue() + 2 * usualWrites(before));
-        return before.keys() > 0
-                && (hasGrown(before.flushAlls(), now.flushAlls())
-                        || (emptied && hasGrown(before.flushDbs(), now.flushDbs())));
+        boolean all = now.flushAlls() > (reset ? 0 : before.flushAlls());
+        boolean one = now.flushDbs() > (reset ? 0 : before.flushDbs());
+        return before.keys() > 0 && (all || (one && hasEmptiedDatabase(before, now)));
     }
 
-    private long usualWrites(Census before) {
-        return writings.isEmpty() || writings.getLast().until() != before.at()
+    /**
+     * FLUSHDB may have hit a database without keys. It counts each key that it removes as a change, and each key that is there now took
+     * another one. That shows it also if the applications have written all keys again.
+     */
+    private boolean hasEmptiedDatabase(Census before, Census now) {
+        long changes = stored ? 0 : now.changes() - before.changes() + now.lapsed() - before.lapsed();
+        long usual = writings.isEmpty() || writings.getLast().until() != before.at()
                 ? 0
                 : writings.getLast().writes();
-    }
-
-    /** {@code CONFIG RESETSTAT} sets a counter back to 0. */
-    private static boolean hasGrown(long before, long now) {
-        return now > 0 && now != before;
+        return Objects.requireNonNull(before.databases()).entrySet().stream().anyMatch(database -> {
+            long had = database.getValue();
+            long has = Objects.requireNonNull(now.databases()).getOrDefault(database.getKey(), 0L);
+            return has < had / 2.0 || changes >= had + has + (has < had * 0.9 ? 0 : 2 * usual);
+        });
     }
 
     /** How many keys may have expired or been evicted. A new primary has not counted all of these. */

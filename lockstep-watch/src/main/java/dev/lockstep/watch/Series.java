@@ -18,7 +18,7 @@ final class Series {
     @SuppressWarnings("ArrayRecordComponent") // only the JSON's form
     record Saved(long lastStep, int[] figures) {}
 
-    /** The JSON of one shard, as columns. An unknown figure is -1. */
+    /** The JSON of one shard, as columns. A step has the time of its end, so that no fall is drawn before its cause. An unknown figure is -1. */
     @SuppressWarnings("ArrayRecordComponent") // only the JSON's form
     record Columns(String shard, long[] at, long[] keys, long[] usedBytes, long[] maxBytes, long[] writesPerSecond) {}
 
@@ -73,7 +73,9 @@ final class Series {
                 .toArray();
         return new Columns(
                 shard,
-                Arrays.stream(steps).map(step -> step * range.step()).toArray(),
+                Arrays.stream(steps)
+                        .map(step -> Math.min(now, (step + 1) * range.step()))
+                        .toArray(),
                 column(steps, 0, 1),
                 column(steps, 1, KILOBYTE),
                 column(steps, 2, KILOBYTE),

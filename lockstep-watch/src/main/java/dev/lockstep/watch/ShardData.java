@@ -1,6 +1,7 @@
 package dev.lockstep.watch;
 
 import dev.lockstep.topology.Node;
+import dev.lockstep.topology.Role;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.SlotRange;
 import java.util.BitSet;
@@ -9,6 +10,7 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** The data of one shard: its present figures, their past, and the last census that a loss would be measured from. Not thread-safe. */
@@ -26,8 +28,16 @@ final class ShardData {
         }
     }
 
+    /**
+     * A primary that was replaced, and does not know it yet. It loses all that it takes until it does.
+     *
+     * @param successor the first census of the new primary
+     */
+    private record Former(Census census, LossCheck check, Census successor) {}
+
     private final Map<Range, Series> series = new EnumMap<>(Range.class);
-    private final LossCheck check;
+    private LossCheck check;
+    private @Nullable Former former;
     private List<SlotRange> slots;
     private long seenAt;
 
@@ -67,8 +77,47 @@ final class ShardData {
         if (census.keys() < 0) {
             return null;
         }
+        Census replaced = counted;
         counted = census;
+        if (former == null
+                && before != null
+                && replaced != null
+                && !census.isSameProcess(replaced)
+                && stillLeads(replaced, shard)) {
+            former = new Former(replaced, check, census);
+            check = new LossCheck(null, 0);
+        }
         return check.next(census, shard);
+    }
+
+    /** Follows a former primary that still takes writes. Returns what is lost with it once it has stopped, and else null. */
+    @Nullable
+    Loss followFormer(Shard shard, Function<Node, List<Census>> answers) {
+        Former replaced = former;
+        if (replaced == null) {
+            return null;
+        }
+        shard.replicas().stream()
+                .filter(node -> node.address().toString().equals(replaced.census.server()))
+                .flatMap(node -> answers.apply(node).stream())
+                .filter(census -> census.isSameProcess(replaced.census) && census.keys() >= 0)
+                .forEach(census -> replaced.check.next(census, shard));
+        if (stillLeads(replaced.census, shard)) {
+            return null;
+        }
+        former = null;
+        boolean isBack = counted != null
+                && counted.isSameProcess(replaced.census)
+                && counted.history().equals(replaced.census.history());
+        return isBack ? null : replaced.check.next(replaced.successor, shard);
+    }
+
+    private static boolean stillLeads(Census census, Shard shard) {
+        return shard.replicas().stream()
+                .anyMatch(node -> node.reachable()
+                        && census.process().equals(node.runId())
+                        && node.info() != null
+                        && node.info().role() == Role.PRIMARY);
     }
 
     /** The present figures, which also become part of the past; null if no primary has given them since {@code freshSince}. */

@@ -41,7 +41,7 @@ class DataHistoryTest {
         assertThat(history.meet(present, NOW + 4_000)).isEqualTo(Map.of("0123abcd", "4567ef01"));
         Series.Columns columns = history.columns(Range.MINUTES, NOW + 4_000).get(0);
         assertThat(columns.shard()).isEqualTo("4567ef01");
-        assertThat(columns.at()).containsExactly(NOW, NOW + 3_000);
+        assertThat(columns.at()).containsExactly(NOW + 1_000, NOW + 4_000);
         assertThat(columns.keys()).containsExactly(50, 0);
         assertThat(columns.usedBytes()).containsExactly(2_048, 2_048);
         assertThat(history.columns(Range.MINUTES, NOW + 400_000)).isEmpty();

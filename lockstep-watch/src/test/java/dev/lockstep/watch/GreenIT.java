@@ -188,4 +188,23 @@ class GreenIT {
             until(watch, "no-primary", 1);
         }
     }
+
+    @Test
+    void whatAFormerPrimaryTakesAfterItsReplacementIsLost() {
+        try (LocalDeployment servers =
+                        LocalRedis.sentinel().replicas(1).quickDemotion(false).start();
+                Watching watch = watch(servers, all -> all)) {
+            LocalServer former = servers.primary();
+            LocalServer successor = servers.replicas().get(0);
+            watch.untilWhole(1);
+            servers.sentinels().get(0).command("SENTINEL", "FAILOVER", "mymaster");
+            watch.untilDeployment(now -> now.totals().failovers() == 1);
+
+            each(former, 1_500, "'RPUSH', 'list', i");
+
+            assertThat(until(watch, "data-lost", 1).get(0).seen())
+                    .startsWith("at least 1,500 writes are lost, and 1 keys became 0")
+                    .contains(":" + successor.port() + " took over");
+        }
+    }
 }

@@ -90,7 +90,8 @@ class LossCheckTest {
 
         assertThat(answer(10_000, "cmdstat_flushall", "calls=1,usec=9,rejected_calls=2,failed_calls=1"))
                 .isNull();
-        assertThat(answer(10_000, "cmdstat_flushdb", "calls=1")).isNull();
+        assertThat(answer(6_000, "cmdstat_flushdb", "calls=1", "rdb_changes_since_last_save", 4_000))
+                .isNull();
         assertThat(answer(0)).isNull();
         assertThat(answer(0, "cmdstat_flushall", "calls=7")).isNull();
     }
@@ -197,5 +198,13 @@ class LossCheckTest {
         assertThat(Census.of("a:1", "# Keyspace\r\n# Last DBSIZE SCAN time: 0\r\ndb0:keys=0\r\n", 0)
                         .keys())
                 .isEqualTo(-1);
+    }
+
+    @Test
+    void aFlushIsSeenAlsoIfTheCountersAreResetAfterIt() {
+        answer(10_000, "total_commands_processed", 900);
+
+        assertThat(answer(10_000, "total_commands_processed", 5)).isNull();
+        assertThat(answer(0, "total_commands_processed", 1).cause()).isEqualTo("flush");
     }
 }
