@@ -1,6 +1,7 @@
 package dev.lockstep.watch;
 
 import dev.lockstep.topology.SecretFile;
+import dev.lockstep.topology.TypedPath;
 import java.io.IOException;
 import java.net.ConnectException;
 import java.net.URI;
@@ -114,7 +115,7 @@ final class AlarmAddress implements AlarmReceiver {
             throw new IllegalArgumentException(option
                     + " has another form. Expected file:PATH or env:NAME, which keep it out of the process list");
         }
-        Path path = Path.of(text.substring("file:".length()));
+        Path path = TypedPath.of(text.substring("file:".length()));
         SecretFile file = new SecretFile(option, path, "as env:NAME");
         String first = file.read();
         return Files.isRegularFile(path) ? file::read : () -> first; // a shell's <(command) can be read only once
