@@ -100,6 +100,23 @@ tests:
         exp_samples:
           - {labels: '{alertname="LockstepDown"}', value: 1}
 
+  - name: a receiver that stays away is one alert until it is back
+    interval: 1m
+    input_series:
+      - {series: 'lockstep_alarms_failed_total{job="w", instance="w"}', values: 0 0 1x50}
+      - {series: 'lockstep_alarms_waiting{job="w", instance="w", receiver="slack a"}', values: 0 0 1x38 0x10}
+    promql_expr_test:
+      - expr: *firing
+        eval_time: 10m
+        exp_samples: &failing
+          - {labels: '{alertname="LockstepAlarmsFail"}', value: 1}
+      - expr: *firing
+        eval_time: 35m
+        exp_samples: *failing
+      - expr: *firing
+        eval_time: 43m
+        exp_samples: []
+
   - name: the pod of a watch is gone until another has its name, whatever else the job has
     interval: 1m
     input_series:

@@ -26,8 +26,11 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: '{{ or $labels.name $labels.job }}: a primary has changed. If nobody planned that, find out why.'
+      # An alarm counts as failed once. The second part holds for as long as watch keeps trying.
       - alert: LockstepAlarmsFail
-        expr: increase(lockstep_alarms_failed_total[15m]) > 0
+        expr: |
+          increase(lockstep_alarms_failed_total[15m]) > 0
+          or max without (receiver) (min_over_time(lockstep_alarms_waiting[5m]) > 0 and lockstep_alarms_waiting offset 5m)
         labels: {severity: warning}
         annotations:
           summary: 'The watch at {{ $labels.instance }} could not deliver an alarm. Its log says why.'

@@ -155,6 +155,15 @@ class ConfigOptionTest {
                 .contains("given twice");
     }
 
+    @ParameterizedTest
+    @ValueSource(strings = {"sync", "backup", "watch"})
+    void theFileInAManifestCanBeRead(String command) throws IOException {
+        String options = Files.readString(Path.of("../deploy/kubernetes", command + ".yaml"))
+                .replaceFirst("(?s).*?yaml: \\|\n(.*?)---.*", "$1")
+                .replaceAll("\\?passwordFile=[^']*", "");
+        assertThat(parse(command, "--config", file(options)).matchedOptions()).hasSizeGreaterThan(2);
+    }
+
     @Test
     void theExamplesCanBeRead() {
         assertThat(parse("sync", "--config", "../deploy/systemd/sync-example.yaml")
