@@ -90,7 +90,7 @@ async function namesStayText(sentinels, target, copyUrl) {
     await shows(page, '.node', markup('host'));
     await shows(page, '.picture .name', markup('host'));
     await look(page, shots, 'markup');
-    assert.equal(await page.locator('body u, body script').count(), 0, 'a name became markup');
+    assert.equal(await page.locator('body u, #page script').count(), 0, 'a name became markup');
     await page.unrouteAll({ behavior: 'wait' });
     await page.close();
     await stop();
@@ -178,7 +178,7 @@ async function aBackupStops(source) {
     await backup.stop();
     await shows(page, '#backups [data-code=backup-old]');
     await look(page, shots, 'old-backup');
-    assert.equal(await page.locator('body u, body script').count(), 0, 'a name became markup');
+    assert.equal(await page.locator('body u, #page script').count(), 0, 'a name became markup');
     await page.close();
     await stop();
 }

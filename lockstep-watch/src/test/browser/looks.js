@@ -36,7 +36,8 @@ export async function look(page, folder, state) {
 /** Runs in the browser. */
 async function inspect() {
     const root = document.documentElement;
-    const picture = document.querySelector('.picture')?.getBoundingClientRect();
+    // A copy or a backup that is worse off comes before the deployment and its picture.
+    const picture = document.querySelector('#deployment:not(.part ~ *) .picture')?.getBoundingClientRect();
     const { violations } = await window.axe.run({ resultTypes: ['violations'], preload: false });
     return [
         ...violations.filter(each => ['serious', 'critical'].includes(each.impact)).map(each => `${each.id} at ${each.nodes[0].html}`),
@@ -66,7 +67,7 @@ async function readAll() {
         return /…$/.test(text.data);
     };
     const commandsAndSettings = /lockstep (watch|backup|verify)|appendonly no|client list/g;
-    const english = /\b[A-Za-z][a-z]+ [a-z]{2,}\b|\d (s|ms|keys?|bytes)\b|\b(slots?|shard|replica|primary|sentinel) \d/;
+    const english = /\b[A-Za-z][a-z]+ [a-z]{2,}\b|(?<!\S)(s|ms|keys?|bytes|slots?|shard|replica|primary|sentinel|of|and|it)(?![\w-])/;
     const isEnglish = text => english.test(text.data.replace(commandsAndSettings, ''));
     const found = [];
     const walker = document.createTreeWalker(document.getElementById('page'), NodeFilter.SHOW_TEXT);

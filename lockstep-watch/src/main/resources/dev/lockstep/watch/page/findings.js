@@ -6,7 +6,6 @@ import { listed, prose, say, time } from './words.js';
 
 // The doctor gives each command a line of its own, and puts "# " before one that is for the reader to decide.
 const SHELL_LINE = /^(# |redis-cli |REDISCLI_AUTH=|lockstep )/;
-const OF_NO_ONE = /^the (deployment|cluster|sentinels)$/;
 const COPIED_MILLIS = 2000;
 const UNFOLDED_ON_A_PHONE = 2;
 
@@ -37,19 +36,8 @@ export function accepted(subject) {
     return found.length > 0 && h('div', { key: 'accepted', class: 'accepted' }, cards(kindsOf(found)));
 }
 
-/** What was seen. Where the sentence says only "it", the server or shard comes first. */
-export function headline({ seen, where, server, shard }) {
-    const unnamed = (server || shard) && !OF_NO_ONE.test(where) && !seen.includes(server ?? where);
-    return prose(unnamed ? `${where}: ${seen}` : seen);
-}
-
-/** The headline up to the end of its first statement, without the reasons that follow. */
-export function point(finding) {
-    const whole = headline(finding);
-    const start = Math.max(0, whole.length - prose(finding.seen).length);
-    const end = whole.slice(start).search(/[:;.] |[：；。\n]/);
-    return end < 0 ? whole : whole.slice(0, start + end);
-}
+/** What was seen, up to the end of its first statement and without the reasons that follow. */
+export const point = finding => prose(finding.seen).split(/[:;.] |[：；。\n]/)[0];
 
 const kindsOf = findings => groupedBy(findings, finding => `${finding.severity} ${finding.code} ${finding.until}`);
 
@@ -80,7 +68,7 @@ function view(finding) {
     return h('div', { key: finding.where, class: 'finding' },
         h('p', { class: 'headline' },
             finding.accepted ? h('span', { class: 'badge' }, end) : badge(finding.severity),
-            h('strong', {}, finding.heading && h('span', {}, finding.heading), headline(finding))),
+            h('strong', {}, finding.heading && h('span', {}, finding.heading), prose(finding.seen))),
         narrow.matches || finding.accepted ? fold('rest', say('finding.rest'), rest) : rest());
 }
 

@@ -15,6 +15,7 @@ const MOST_CLAUSES = 5;
 const MARKS = { '.': '。', ':': '：', ';': '；', ',': '，', '': '' };
 /** Each entry of a list of servers counts as a sentence, or a list of 200 would take seconds. */
 const BETWEEN_SENTENCES = /(?<=\.) |(?<=;) (?=\w+ \S+:\d+: )/;
+const WORDS = /(?<!\S)[A-Za-z][a-z]+(?![^\s,;:])/g;
 /** The error of a server, such as "NOPERM this user has no permissions", or an argument in quotes. */
 const VERBATIM = /^[A-Z]{3,} |^'.*'$/;
 
@@ -33,55 +34,59 @@ export function toChinese(text) {
 
 function sentence(text) {
     const [, body, end] = text.match(/^(.*?)([.:;]?)$/s);
-    const chinese = translated(body);
-    return chinese === null || chinese === body ? `${text} ` : chinese + MARKS[end];
+    const chinese = translated(body).text;
+    return chinese === body ? `${text} ` : chinese + MARKS[end];
 }
 
-/** A blank at an end takes in further clauses only if the translation has it at the same end, where they keep their place. */
+/**
+ * A blank takes in further clauses only where they keep their place: at an end that is an end of the translation too, or right behind a
+ * word, where Java appends remarks.
+ */
 function template(english, chinese) {
     const parts = english.split('{}');
     const blank = n => {
-        const moves = (n === 1 && parts[0] === '' && !chinese.startsWith('{1}'))
-            || (n === parts.length - 1 && parts[n] === '' && !chinese.endsWith(`{${n}}`));
-        return moves ? '((?:(?![:;] ).)*?)' : '(.*?)';
+        const first = n === 1 && parts[0] === '';
+        const last = n === parts.length - 1 && parts[n] === '';
+        const open = (first && chinese.startsWith('{1}')) || (last && chinese.endsWith(`{${n}}`)) || /\w$/.test(parts[n - 1]);
+        return open ? '(.*?)' : `((?:(?!${first || last ? '[:;]' : ';'} ).)*?)`;
     };
     const pattern = parts.map((part, n) => (n > 0 ? blank(n) : '') + part.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')).join('');
     const fixed = parts.join('');
     return { parts, chinese, pattern: new RegExp(`^${pattern}$`), weight: fixed.length, short: fixed.match(/\w+/g).length < 3 };
 }
 
-/** Of all ways to read a text, the first that leaves the least English. Null for prose that is not known. */
+/** Of all ways to read a text, the first that leaves the fewest English words. A single word may be a name. */
 function translated(text) {
     if (!remembered.has(text)) {
+        const verbatim = VERBATIM.test(text);
+        const asItIs = { text, left: verbatim || !text.includes(' ') ? 0 : text.match(WORDS)?.length ?? 0 };
         let best = null;
-        for (const reading of readings(text)) {
-            best = best === null || englishIn(reading) < englishIn(best) ? reading : best;
-            if (englishIn(best) === 0) {
+        for (const reading of readings(text, verbatim)) {
+            best = best === null || reading.left < best.left ? reading : best;
+            if (best.left === 0) {
                 break;
             }
         }
-        remembered.set(text, best ?? (VERBATIM.test(text) || englishIn(text) === 0 ? text : null));
+        remembered.set(text, best ?? asItIs);
     }
     return remembered.get(text);
 }
 
-const englishIn = text => text.match(/[a-z]{2} (?=[a-z]{2})/gi)?.length ?? 0;
-const asFarAsKnown = text => translated(text) ?? text;
+const leftIn = pieces => pieces.reduce((sum, piece) => sum + piece.left, 0);
 
 /** The text by each template that fits, and then as two clauses. */
-function* readings(text) {
-    const verbatim = VERBATIM.test(text);
+function* readings(text, verbatim) {
     for (const { parts, pattern, chinese, short } of templates) {
-        const blanks = !(short && verbatim) && parts.every(part => text.includes(part)) && text.match(pattern)?.slice(1);
-        // A short template such as "{} and {}" fits much that it does not mean, so it counts only if its blanks are known too.
-        if (blanks && !(short && blanks.map(translated).includes(null))) {
-            yield tidy(chinese.replace(/\{(\d)}/g, (_, n) => asFarAsKnown(blanks[n - 1])));
+        const blanks = !(short && verbatim) && parts.every(part => text.includes(part)) && text.match(pattern)?.slice(1).map(translated);
+        // A short template such as "{} and {}" fits much that it does not mean, so only a quotation in it may be unknown.
+        if (blanks && !(short && blanks.some((blank, n) => blank.left > 0 && !parts[n].endsWith(': ')))) {
+            yield { text: tidy(chinese.replace(/\{(\d)}/g, (_, n) => blanks[n - 1].text)), left: leftIn(blanks) };
         }
     }
     for (const { 0: joint, index } of verbatim ? [] : [...text.matchAll(/[;:,] /g)].slice(0, MOST_CLAUSES)) {
-        const clauses = [text.slice(0, index), text.slice(index + joint.length)];
-        if (clauses.some(clause => asFarAsKnown(clause) !== clause)) {
-            yield clauses.map(asFarAsKnown).join(MARKS[joint[0]]);
+        const clauses = [text.slice(0, index), text.slice(index + joint.length)].map(translated);
+        if (clauses[0].text + joint + clauses[1].text !== text) {
+            yield { text: clauses[0].text + MARKS[joint[0]] + clauses[1].text, left: leftIn(clauses) };
         }
     }
 }

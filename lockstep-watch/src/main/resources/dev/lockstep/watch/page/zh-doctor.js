@@ -23,8 +23,6 @@ its INFO lacks the fields
     它的 INFO 缺少所需的字段
 its CONFIG GET lacks the settings
     它的 CONFIG GET 缺少所需的配置项
-This asks before it gives a slot without an owner to a node
-    下面的命令在把无主槽位分配给节点之前会先询问
 Start the nodes that do not answer, or have the others forget them (CLUSTER FORGET)
     请启动没有响应的节点，或让其他节点忘记它们（CLUSTER FORGET）
 Then ask again
@@ -47,14 +45,10 @@ Their keys lie on two nodes, and commands with several of them fail
     {1} 认定的槽位 {2} 的归属与多数节点不同
 The nodes redirect applications to each other, and some write to a node that loses the slot
     节点之间来回重定向，部分写入会落到即将失去槽位的节点上
-{} primaries own slots
-    只有 {1} 个主节点拥有槽位
 A failover needs the votes of a majority of them: when one dies, none is left to agree
     故障转移需要其中多数投票：一个宕机后，剩下的就不足多数
 Have three or more: add-node of redis-cli --cluster, then rebalance
     请使用三个或更多主节点：先用 redis-cli --cluster 的 add-node，再用 rebalance
-cluster-node-timeout is {} ms
-    cluster-node-timeout 为 {1} 毫秒
 A slow command looks like a dead node and causes a needless failover, which may lose writes
     慢命令会被当作节点宕机，引起不必要的故障转移，可能丢失写入
 When a primary dies, no node serves its slots for that long
@@ -77,28 +71,16 @@ replica {} follows another primary, {}
     副本 {1} 在复制另一个主节点 {2}
 It serves that server's data, which replaces all data of {} if it takes over
     它提供的是那台服务器的数据；如果由它接管，{1} 的数据会被全部替换
-This replaces its copy of {}, which then has one replica fewer
-    下面的命令会替换它从 {1} 复制来的数据，那台服务器会因此少一个副本
-every replica has cluster-replica-no-failover yes
-    所有副本的 cluster-replica-no-failover 都是 yes
-every replica has replica-priority 0
-    所有副本的 replica-priority 都是 0
 When its primary dies, no replica takes over
     主节点宕机后没有副本接管
-replica-read-only is no
-    replica-read-only 为 no
 A client that writes to it by mistake gets OK
     客户端误写到它上面也会得到 OK
 No other server has that write, and the next full copy removes it
     其他服务器没有这条写入，下次全量同步会清除它
-it does not know {} by name
-    它不认识命令名 {1}
 Sentinels use it in a failover, which fails unless each of them was told the other name
     哨兵在故障转移时要用到它；除非每个哨兵都知道新名字，否则故障转移会失败
 For each sentinel: sentinel rename-command GROUP COMMAND OTHER_NAME in its file; or take rename-command out of the server's and use ACL rules
     在每个哨兵的配置文件中加入 sentinel rename-command GROUP COMMAND OTHER_NAME；或者从服务器的配置文件中去掉 rename-command，改用 ACL 规则
-all its servers are on {}
-    它的所有服务器都在 {1} 上
 When that machine dies, all copies of its data die together
     这台机器宕机时，它的每一份数据都会同时失效
 Move a replica to another machine
@@ -149,14 +131,10 @@ If its user lacks +failover on the data nodes, no failover succeeds
     如果它的用户在数据节点上没有 +failover 权限，故障转移都会失败
 A replica may take itself to be in step though its full copy was broken off
     全量同步中断后，副本仍可能认为自己已追平
-{} lacks {}, heard of {} s ago
-    {1} 缺少 {2}，上次响应在 {3} 秒前
 If it died now, the last {} that it has acknowledged would be lost, or more
     如果它现在宕机，最近已确认的写入至少会丢失 {1}
 For writes that must not be lost, use Durability.replicas(1) or WAIT
     对不能丢失的写入，请使用 Durability.replicas(1) 或 WAIT
-no replica of it is online
-    没有在线的副本
 When it dies, no replica takes over, and what its disk does not hold is gone
     它宕机后没有副本接管，磁盘上没有的数据都会丢失
 Start a server with the same settings, and put its address in here
@@ -181,36 +159,20 @@ The end of its log says why: mostly its masterauth, its disk, or an address that
     {1}；它还没有载入过全量数据，而主节点已发起 {2} 次全量同步
 {}, and something restarts it by itself
     {1}，而且会被自动重启
-it keeps nothing on disk (save "", appendonly no){}
-    没有开启持久化（save ""，appendonly no）{1}
 If it is restarted before a replica has taken over, it comes back empty, and its replicas empty themselves after it
     如果它在副本接管之前重启，会以空数据恢复，副本也会随之清空
-Start each server through guard.sh (docs/guard.md), or turn persistence on
-    请通过 guard.sh 启动每台服务器（docs/guard.md），或者开启持久化
-Persistence needs room on the disks, and a fork of each server
-    持久化需要磁盘空间，每台服务器还要 fork 一次
-min-replicas-to-write is 0
-    min-replicas-to-write 为 0
 If it is cut off from its replicas, it still acknowledges writes, and all of them are lost when it is replaced
     它与副本断开后仍会确认写入，被替换时这些写入全部丢失
 To refuse all writes whenever no replica is there
     如果希望在没有副本时拒绝所有写入
-repl-backlog-size is {}, and it writes {} a second
-    repl-backlog-size 为 {1}，而它每秒写入 {2}
 A replica that was away for {} s has to copy everything, and cannot take over meanwhile
     副本断开 {1} 秒后就需要全量同步，期间无法接管
-This takes {} of memory
-    这需要 {1} 内存
 The backlog counts towards maxmemory
     复制积压缓冲区计入 maxmemory
 Raise that by {} first, or this evicts keys or stops writes
     请先把它调大 {1}，否则会淘汰键或拒绝写入
-client-output-buffer-limit gives replicas {}, and it writes {} a second
-    client-output-buffer-limit 给副本的上限是 {1}，而它每秒写入 {2}
 A replica that copies everything for longer than {} s is disconnected, and starts again endlessly
     全量同步超过 {1} 秒，副本就会被断开，然后不断重来
-repl-timeout is {} s, and replicas are pinged every {} s
-    repl-timeout 为 {1} 秒，而主节点每 {2} 秒才向副本发一次心跳
 Whenever nothing is written for that long, replicas time out and have to reconnect
     只要这么久没有写入，副本就会超时并重连
 This ends the script, unless it has written something
@@ -221,8 +183,6 @@ Or stop the server, which loses what neither its disk nor a replica has
     或者停止服务器，磁盘和副本上都没有的数据会丢失
 Stop one of the programs that hold its connections; on its machine, ss -tnp dport = :{} lists local ones
     请停掉一个占用连接的程序；在它的机器上，ss -tnp dport = :{1} 可以列出本机的这类程序
-This waits a minute for a free connection, and doubles the limit until the server restarts
-    下面的命令会用一分钟等待空闲连接，并把上限加倍，重启后失效
 what it has not replicated
     它尚未复制到的数据
 what it has not replicated; its link has been down for {} s
@@ -257,8 +217,6 @@ The URI translates addresses
     此 URI 做了地址转换
 After REPLICAOF and PUBLISH, put in those by which the servers reach each other
     请在 REPLICAOF 和 PUBLISH 后面填入服务器之间互相访问所用的地址
-it runs {}, and {} runs {}
-    它运行 {1}，而 {2} 运行 {3}
 It cannot read what that server sends, and stays without data while that one is the primary
     那台服务器担任主节点时，它读不懂同步的内容，会一直没有数据
 Update replicas first, the primary last, and this one now
@@ -267,10 +225,6 @@ Run one product on all servers
     请在所有服务器上运行同一种产品
 Redis from 7.4 on and Valkey from 9.0 on have formats of their own
     Redis 从 7.4 起、Valkey 从 9.0 起各自使用不同的格式
-{} runs {}
-    {1} 运行的是 {2}
-{} run {}
-    {1} 运行的都是 {2}
 Update to {} or later: replicas first, the primary last
     请升级到 {1} 或更高版本：先副本，最后主节点
 If the user {} may not change servers, set REDIS_ADMIN to one that may, and REDISCLI_AUTH to its password
@@ -279,8 +233,6 @@ Which of them has the data is not known while one is loading, or does not answer
     有服务器正在加载数据或不响应 INFO，暂时无法判断数据在哪一台上
 Ask again later
     请稍后再检查
-{} has {}, and the others have nothing that it lacks
-    {1} 有 {2}，其他服务器上没有它缺少的数据
 You must decide: more than one has data of its own, and a server that becomes a replica loses all of its keys
     需要由你决定：不止一台服务器有独有的数据，而改为副本的服务器会丢失它所有的键
 First save each one to a file in this folder
@@ -295,50 +247,30 @@ While it is the primary, these cannot connect to it, and hold old data for good
     它担任主节点时，这些节点连不上它，会一直保留旧数据
 After this, every user that can log in at the primary can log in at its replicas
     执行之后，能登录主节点的用户也都能登录副本
-You must decide: {} has far more keys than its primary ({} against {})
-    需要由你决定：{1} 的键远多于主节点（{2} 对 {3}）
 To let it in, which replaces them by the primary's
     如果让它加入，这些键会被主节点的数据替换
-it lacks a user or a password of {}: {}
-    它缺少 {1} 上的用户或密码：{2}
 Servers do not replicate users
     服务器不会复制用户
 When it becomes the primary, applications with that login are locked out
     它成为主节点后，使用这些账号的应用将无法登录
-it gives a user other permissions than {} does: {}
-    它给用户的权限与 {1} 不同：{2}
 When it becomes the primary, it may refuse calls that work now (NOPERM)
     它成为主节点后，现在正常的请求可能被拒绝（NOPERM）
 This adds the primary's passwords, and replaces the user's permissions with those at the primary
     下面的命令会加入主节点上的密码，并把该用户的权限换成主节点上的
-it lacks modules of {}: {}
-    它缺少 {1} 上的模块：{2}
 It cannot copy their keys, and does not know their commands when it becomes the primary
     它无法复制这些模块的键，成为主节点后也不认识它们的命令
 Install them on its machine, give it the loadmodule lines of the primary, and restart it
     请在它的机器上安装这些模块，加入与主节点相同的 loadmodule 行，然后重启
 FCALL fails or gives other results for its keys, and for more keys after a resharding
     FCALL 在它的键上会失败或得到不同的结果，重新分片后会影响更多的键
-it lacks the function library {} of {}
-    它缺少 {2} 上的函数库 {1}
-its function library {} has other code than that of {}
-    它的函数库 {1} 与 {2} 上的代码不同
 You must decide which is newer
     需要由你决定哪一份更新
 To lose this server's code
     如果放弃这台服务器上的代码
-its maxmemory is {} bytes, less than others of {} have
-    它的 maxmemory 为 {1} 字节，小于 {2} 的其他服务器
-When it becomes the primary, it evicts keys or refuses writes that fitted before
-    它成为主节点后，会淘汰键，或拒绝原本放得下的写入
-its servers differ in {}
-    各服务器的配置不同：{1}
 After a failover the application meets other rules than before
     故障转移后，应用会遇到与之前不同的行为
 In the file of {}, before a restart: {} {}
     重启之前，在 {1} 的配置文件中写入：{2} {3}
-{} has no configuration file: make this change in its start command too, or a restart undoes it
-    {1} 没有配置文件：请同时修改它的启动命令，否则重启后改动会失效
 {} bytes
     {1} 字节
 in the provider's console, or wherever the servers are managed
@@ -413,24 +345,14 @@ If it runs, its log says why
     {1} 无法把数据保存到磁盘（{2}:err）
 A restart brings old data back, and as a primary it may refuse writes for it (MISCONF)
     重启后会回到旧数据；作为主节点时还可能因此拒绝写入（MISCONF）
-it uses {} of {}, and evicts nothing
-    内存已用 {1}，上限 {2}，而且不淘汰键
 Soon it refuses every write that needs memory (OOM)
     很快会拒绝所有需要内存的写入（OOM）
-maxmemory-policy is {}, and no key of a database has a time to live
-    maxmemory-policy 为 {1}，而某个数据库中没有任何键设置了过期时间
 It can evict none of them: once its memory is full, it refuses writes (OOM)
     这些键都无法淘汰：内存满了之后会拒绝写入（OOM）
 Give keys a time to live
     请给键设置过期时间
-{} of {} connections are in use
-    已使用 {1} 个连接，上限 {2}
 Soon it takes no more: neither applications, nor replicas, nor sentinels
     应用、副本和哨兵很快都将无法建立新连接
-Find the clients that open so many (client list), or
-    请找出打开了这么多连接的客户端（client list），或者
-It refuses further connections: max number of clients reached
-    它拒绝新的连接：连接数已达上限
 Neither applications, nor replicas, nor sentinels can open a new connection
     应用、副本和哨兵都无法建立新连接
 new connections to {} reach two primaries with different data
@@ -439,58 +361,36 @@ Applications read and write on either one
     应用可能读写其中任意一个
 See which of them has the data, and take the other one out of the load balancer
     请确认数据在哪一台上，并把另一台从负载均衡器中摘除
-new connections to this address reach several servers
-    到这个地址的新连接通向多台服务器
 Lockstep dials until it has the primary
     Lockstep 会反复连接，直到连上主节点
 Other clients may write to a replica (READONLY), and a line of redis-cli may change another server than it is meant for
     其他客户端可能写到副本上（READONLY），redis-cli 命令也可能改错服务器
 Give other clients, and the doctor, an address that leads only to the primary
     请给其他客户端和 doctor 一个只通向主节点的地址
-it serves clients that have not logged in, and protected-mode is no
-    不登录也能访问它，而且 protected-mode 为 no
 Any client that reaches its port can read, change and delete everything
     任何能连上端口的客户端都可以读取、修改和删除全部数据
 Give all servers the same requirepass and masterauth, and bind them to an inner network
     请给所有服务器设置相同的 requirepass 和 masterauth，并只绑定内网地址
-its clock is {} ms ahead of that of {}
-    它的时钟比 {2} 快 {1} 毫秒
 Each server expires keys by its own clock, so after a failover they expire this much earlier or later
     每台服务器按自己的时钟让键过期，所以故障转移后，键会提前或推迟这么久过期
 Let chrony or ntpd set the clocks of all machines
     请用 chrony 或 ntpd 校准所有机器的时钟
-room for all data, since this lifts the limit
-    放得下全部数据的内存，因为这会取消上限
-{} for it
-    {1} 可用内存
-Make sure that each machine has {}
-    请确认每台机器都有 {1}
 Renew it, and have the server read it, which interrupts no client: CONFIG SET tls-cert-file FILE
     请续期，并让服务器重新读取证书，这不会中断客户端：CONFIG SET tls-cert-file FILE
-its certificate has ended
-    它的证书已过期
 Applications, replicas and sentinels that verify it cannot connect
     校验证书的应用、副本和哨兵都无法连接
 {} hours
     {1} 小时
-its certificate ends in {}
-    它的证书将在 {1} 后过期
 From then on, applications, replicas and sentinels that verify it cannot connect
     过期后，校验证书的应用、副本和哨兵都无法连接
-{} is no on {}
-    {2} 上的 {1} 为 no
 Applications use TLS, but the primary sends their writes to the replicas in clear text
     应用使用 TLS，但主节点以明文把写入发给副本
-{}; it then has to follow the TLS port of its primary
-    {1}；之后它必须改为复制主节点的 TLS 端口
 Or, if it is only a cache, let it delete any key to make room
     或者，如果它只是缓存，允许它删除任意键来腾出空间
 NOREPLICAS: {} replicas are in step, and {} is {}
     NOREPLICAS：已追平的副本有 {1} 个，而 {2} 为 {3}
 Bring the replicas back
     请恢复副本
-Or ask for fewer, so that fewer copies protect each write
-    或者降低要求，但每条写入的副本保护也会减少
 OOM: its memory is full (maxmemory is {}), and {} lets it evict nothing
     OOM：内存已满（maxmemory 为 {1}），而按 {2} 策略没有键可以淘汰
 MISCONF: its last save to disk failed ({}:err)
@@ -515,4 +415,138 @@ Its log says why: mostly {} is full or may not be written to, or the server may 
     {1} 个键
 + Then
     然后
+If no resharding is under way: this moves keys, and asks before it gives a slot without an owner to a node
+    如果没有重新分片在进行：下面的命令会迁移键，在把无主槽位分配给节点之前会先询问
+the cluster has too few primaries: {} own slots
+    集群的主节点太少：只有 {1} 个拥有槽位
+{} takes a node for dead too {}: cluster-node-timeout is {} ms
+    {1} 判定节点宕机的时间太{2}：cluster-node-timeout 为 {3} 毫秒
+To replace its copy of {}, which then has one replica fewer
+    如果要替换它从 {1} 复制来的数据（那台服务器会因此少一个副本）
+no replica of {} may take over: each has {}
+    {1} 的所有副本都被禁止接管：它们都设置了 {2}
+replica {} takes writes: replica-read-only is no
+    副本 {1} 可以写入：replica-read-only 为 no
+{} does not know {} by name
+    {1} 不认识命令名 {2}
+all servers of {} are on one machine, {}
+    {1} 的所有服务器都在同一台机器 {2} 上
+replica {} lacks {}, heard of {} s ago
+    副本 {1} 缺少 {2}，上次响应在 {3} 秒前
+primary {} has no replica online
+    主节点 {1} 没有在线的副本
+primary {} keeps nothing on disk{}: save is empty, and appendonly is no
+    主节点 {1} 没有开启持久化{2}：save 为空，appendonly 为 no
+Start each server through guard.sh (docs/guard.md)
+    请通过 guard.sh 启动每台服务器（docs/guard.md）
+No server shows that it is guarded, so then accept this finding with --accept empty-restart
+    从服务器上看不出是否使用了 guard.sh，所以之后请用 --accept empty-restart 接受这条结果
+Or turn persistence on, which needs room on the disks, and a fork of each server
+    或者开启持久化，这需要磁盘空间，每台服务器还要 fork 一次
+primary {} takes writes without any replica: min-replicas-to-write is 0
+    主节点 {1} 没有副本时仍接受写入：min-replicas-to-write 为 0
+primary {} has too small a backlog: repl-backlog-size is {}, and it writes {} a second
+    主节点 {1} 的复制积压缓冲区太小：repl-backlog-size 为 {2}，而它每秒写入 {3}
+If its machine has {} of memory to spare
+    如果它的机器有 {1} 空闲内存
+primary {} has too small a buffer for replicas: client-output-buffer-limit gives them {}, and it writes {} a second
+    主节点 {1} 给副本的输出缓冲区太小：client-output-buffer-limit 的上限是 {2}，而它每秒写入 {3}
+If its machine has {} of memory to spare for each replica
+    如果它的机器能为每个副本留出 {1} 内存
+{} has too short a repl-timeout: {} s, while {} pings its replicas every {} s
+    {1} 的 repl-timeout 太短：只有 {2} 秒，而 {3} 每 {4} 秒才向副本发一次心跳
+Or wait a minute for a free connection, and double the limit until the server restarts
+    或者用一分钟等待空闲连接，并把上限加倍，重启后失效
+{} cannot follow {}: it runs {}, and that one runs {}
+    {1} 无法复制 {2}：前者运行 {3}，后者运行 {4}
+{} has known bugs, and runs on {}
+    {1} 有已知缺陷，运行它的有 {2}
+Server {} has {}, and the others have nothing that it lacks
+    服务器 {1} 有 {2}，其他服务器上没有它缺少的数据
+not all servers can log in at {}: {}
+    有服务器无法登录 {1}：{2}
+You must decide: {} may have data that its primary lacks ({} keys against {})
+    需要由你决定：{1} 可能有主节点缺少的数据（它有 {2} 个键，主节点有 {3} 个）
+replica {} lacks a user or a password of {}: {}
+    副本 {1} 缺少 {2} 上的用户或密码：{3}
+replica {} gives a user other permissions than {} does: {}
+    副本 {1} 给用户的权限与 {2} 不同：{3}
+replica {} lacks modules of {}: {}
+    副本 {1} 缺少 {2} 上的模块：{3}
+primary {} lacks the function library {} of {}
+    主节点 {1} 缺少 {3} 上的函数库 {2}
+primary {} has other code in the function library {} than {}
+    主节点 {1} 的函数库 {2} 与 {3} 上的代码不同
+the servers of {} differ in {}
+    {1} 的各服务器配置不同：{2}
+This waits until {} has written its append-only file
+    下面的命令会等到 {1} 写完 AOF 文件
+If it does not end, press Ctrl-C and read the log
+    如果一直不结束，请按 Ctrl-C 并查看日志
+Server {} has no configuration file: after that, make this change in its start command too, or a restart undoes it
+    服务器 {1} 没有配置文件：之后请同时修改它的启动命令，否则重启后改动会失效
+After that, make this change in the file of {} too, or a restart undoes it
+    之后请同时修改 {1} 的配置文件，否则重启后改动会失效
+which keeps it from starting if its start command or an included file names {}
+    但如果启动命令或 include 的文件中指定了{1}，它将无法再启动
+{}a module
+    {1}模块
+{}a user
+    {1}用户
+which in this release drops its lines include and rename-command
+    但这个版本会删掉其中的 include 和 rename-command 行
+primary {} is nearly out of memory: it uses {} of {}, and evicts nothing
+    主节点 {1} 的内存快满了：已用 {2}，上限 {3}，而且不淘汰键
+primary {} can evict nothing: maxmemory-policy is {}, and no key of a database has a time to live
+    主节点 {1} 没有可以淘汰的键：maxmemory-policy 为 {2}，而某个数据库中没有任何键设置了过期时间
+{} is nearly out of connections: {} of {} are in use
+    {1} 的连接数接近上限：已使用 {2} 个，上限 {3}
+Find the clients that open so many (CLIENT LIST)
+    请找出打开了这么多连接的客户端（CLIENT LIST）
+Or, to double the limit
+    或者把上限加倍
+{} refuses further connections: max number of clients reached
+    {1} 拒绝新的连接：连接数已达上限
+new connections to {} reach several servers
+    到 {1} 的新连接通向多台服务器
+{} serves clients that have not logged in, and protected-mode is no
+    不登录也能访问 {1}，而且 protected-mode 为 no
+the clock of {} is {} ms ahead of that of {}
+    {1} 的时钟比 {3} 快 {2} 毫秒
+To change how many replicas a write needs, also after missing ones are back
+    如果要修改写入所需的副本数（缺失的副本恢复后仍然有效）
+With fewer, a failure loses more; with more, writes are refused sooner
+    数量越少，故障时丢失越多；数量越多，越容易拒绝写入
+To change whether these servers delete keys or refuse writes when their memory is full
+    如果要修改这些服务器在内存满时是删除键还是拒绝写入
+If each machine has room for all data, to lift the limit, as on the primary
+    如果每台机器都放得下全部数据，可以像主节点一样取消上限
+If each machine has {} for it, and the data needs no more, to give all servers that limit
+    如果每台机器都有 {1} 可用内存，而且数据不需要更多，可以给所有服务器设置这个上限
+the certificate of {} has ended
+    {1} 的证书已过期
+the certificate of {} ends in {}
+    {1} 的证书将在 {2} 后过期
+the servers of {} replicate in clear text: {} is no on {}
+    {1} 的服务器以明文复制：{3} 上的 {2} 为 no
+This cuts the node off until all nodes have it
+    在所有节点都完成修改之前，该节点会与其他节点断开
+This cuts the replica off until it follows the TLS port of its primary
+    在改为复制主节点的 TLS 端口之前，该副本会与主节点断开
++ soon
+    短
++ late
+    长
+{} may use less memory than {}: its maxmemory is {} bytes
+    {1} 可用的内存少于 {2}：它的 maxmemory 为 {3} 字节
+As the primary it evicts keys or refuses writes that fit on the other one, so a failover changes what fits
+    它担任主节点时，会淘汰键或拒绝另一台放得下的写入，所以故障转移会改变容量
+{}After CONFIG REWRITE it would not start, since a user of it has a quote
+    {1}它有一个用户含有引号，执行 CONFIG REWRITE 后将无法启动
+{}Or have the server rewrite its file, {}
+    {1}或者让服务器重写配置文件，{2}
+Give {} an aclfile and ask again, or take the quotes out of these users: {}
+    请给 {1} 配置 aclfile 后重新检查，或者去掉这些用户中的引号：{2}
+With them it would not start after any CONFIG REWRITE, which sentinels send too
+    否则任何一次 CONFIG REWRITE（哨兵也会发送）之后，它都无法启动
 `;

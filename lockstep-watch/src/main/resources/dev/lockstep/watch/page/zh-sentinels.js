@@ -33,38 +33,24 @@ See whether it reaches the primary, and has its password (auth-pass)
     请确认它能连上主节点，并且有正确的密码（auth-pass）
 the sentinels count {} that do not exist any more
     哨兵列表里还有 {1} 个已不存在的哨兵
-its user {}, which the other sentinels log in with, may not ask it for a vote
-    其他哨兵用来登录它的用户 {1} 无权向它请求投票
 It counts as a voter and never votes
     它计入总数，却从不投票
 With too few votes no failover begins
     票数不足时不会发生故障转移
 If its users come from an aclfile, add the permission there too
     如果它的用户来自 aclfile，请在该文件中也加上这项权限
-whether they can write their configuration files is not known
-    无法确认它们能否写配置文件
 One that cannot names an old primary after its restart, or does not start
     不能写的哨兵重启后会给出旧的主节点，或者无法启动
-This has each one write its file, over any edits by hand
-    下面的命令让每个哨兵写一次配置文件，手工修改的内容会被覆盖
 It answers with an error if it cannot (Redis 6.2 only logs that)
     写不了的会返回错误（Redis 6.2 只记入日志）
-is 1 sentinel
-    1 个哨兵
-are 2 sentinels
-    2 个哨兵
 there {}
     只有 {1}
 When one machine dies, no majority is left to agree on a failover
     一台机器宕机后，剩下的哨兵不足多数，无法完成故障转移
 Have three or more, each on a machine of its own
     请使用三个或更多哨兵，各在一台机器上
-they differ in {}: {}
-    它们的 {1} 不同：{2}
 Whether and when a failover begins depends on which sentinel notices first
     故障转移是否发生、何时发生，取决于哪个哨兵先发现故障
-down-after-milliseconds is {}
-    down-after-milliseconds 为 {1}
 When the primary dies, no replica takes over for that long, and all writes wait or fail
     主节点宕机后，这么长的时间内没有副本接管，所有写入都会等待或失败
 After a failover it may connect to the new primary only a second later, and think that it is down
@@ -73,16 +59,38 @@ A slow command or a full disk does the same
     慢命令或磁盘写满也有同样的后果
 That causes a needless failover, which may lose writes
     这会引起不必要的故障转移，可能丢失写入
-it is in TILT: its clock jumped, or it stood still
-    它处于 TILT 模式：时钟发生了跳变，或者进程停顿过
 It takes no part in a failover until it has been quiet for 30 s
     在平稳运行 30 秒之前，它不参与故障转移
 Look for a machine that is suspended or overloaded, or whose clock is set in steps
     请检查机器是否被挂起、负载过高，或者时钟被跳变式地校正
-it names {}:{} as the primary
-    它给出的主节点是 {1}:{2}
 That address leads every other machine to itself: no application there finds the primary
     这个地址在其他机器上指向那台机器自己：那里的应用找不到主节点
 In its file: sentinel monitor {} ADDRESS_THAT_ALL_REACH PORT QUORUM
     在它的配置文件中写入：sentinel monitor {1} ADDRESS_THAT_ALL_REACH PORT QUORUM
+They also forget each server that does not answer now
+    它们也会忘记现在没有响应的每台服务器
+If it is gone for good, ask again when the primary and all sentinels answer: only then can they safely forget it
+    如果它不会再回来，请等主节点和所有哨兵都有响应时再检查：只有那时才能安全地让哨兵忘记它
+If it is gone for good, have the sentinels forget all that does not answer, one after the other
+    如果它不会再回来，请让哨兵逐个忘记所有没有响应的服务器
+A former primary that comes back after that stays a second primary
+    此后再回来的旧主节点会一直是第二个主节点
+{} never votes: its user {}, which the other sentinels log in with, may not ask it for a vote
+    {1} 从不投票：其他哨兵用来登录它的用户 {2} 无权向它请求投票
+it is not known whether the sentinels can write their configuration files
+    无法确认哨兵能否写配置文件
+To have each one write its file, over any edits by hand
+    如果要让每个哨兵写一次配置文件（手工修改的内容会被覆盖）
+is only 1 sentinel
+    1 个哨兵
+are only 2 sentinels
+    2 个哨兵
+the sentinels differ in {}: {}
+    各哨兵的 {1} 不同：{2}
+{} takes a primary for dead too {}: down-after-milliseconds is {}
+    {1} 判定主节点宕机的时间太{2}：down-after-milliseconds 为 {3}
+{} is in TILT: its clock jumped, or it stood still
+    {1} 处于 TILT 模式：时钟发生了跳变，或者进程停顿过
+{} names a loopback address as the primary: {}:{}
+    {1} 给出的主节点是回环地址：{2}:{3}
 `;

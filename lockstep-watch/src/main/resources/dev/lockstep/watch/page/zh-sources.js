@@ -479,4 +479,10 @@ the copy fell behind while it was compared
     存在
 + exist
     存在
+no slots
+    没有槽位
+{} and {} more ranges
+    {1} 和另外 {2} 个区间
+slots {}
+    槽位 {1}
 `;

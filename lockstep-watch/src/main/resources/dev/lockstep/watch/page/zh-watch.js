@@ -65,10 +65,6 @@ the command did not end within {} s
     命令没有在 {1} 秒内结束
 the command ended with exit code {}
     命令以退出码 {1} 结束
-status {}
-    状态码 {1}
-the call to {} ended with {}
-    对 {1} 的请求失败：{2}
 {} others are waiting
     另有 {1} 条在等待
 watch is ending
@@ -147,4 +143,102 @@ its answer timed out
     {1} 的已上传备份没有任何时刻{2}
 + the uploaded copy of {} reaches up to {}
     {1} 的已上传备份只到 {2}
+this alarm ends, which does not mean that the data is back: {}
+    这条告警到此结束，但不表示数据已经恢复：{1}
+this is a test, and nothing is wrong
+    这是一条测试告警，没有任何问题
+{} through the proxy {}
+    {1}（经代理 {2}）
+it cannot be reached{} ({}: {})
+    无法连接{1}（{2}: {3}）
+it gave no answer{} ({})
+    没有响应{1}（{2}）
+{} and code {}
+    {1}，错误码 {2}
+{}, and did not confirm the message
+    {1}，但没有确认收到消息
+Name its form: --alarm {}=URL
+    请指定它的格式：--alarm {1}=URL
+it answered with status {}
+    它返回状态码 {1}
+the call ended with {}
+    调用失败：{1}
+the primary {} answers again
+    主节点 {1} 恢复响应
+after a failover or a restart, {}
+    发生故障转移或重启之后，{1}
+{}another primary answers at {}
+    {1}在 {2} 响应的已是另一个主节点
+{}, which stopped answering
+    {1}，后者已停止响应
+the new primary is {}, in place of {}
+    新的主节点是 {1}，接替了 {2}
+No outage was measured
+    没有测得写入中断
+The outage lasted {} s
+    写入中断 {1} 秒
+{}, but none from before {}
+    {1}，但 {2} 之前的都没有丢失
+At least {} bytes of writes are lost{}
+    至少丢失 {1} 字节的写入{2}
+What is lost is not known
+    无法确定丢失了什么
+Writes from before {} are kept, and later ones may be lost
+    {1} 之前的写入已保留，之后的可能丢失
+watch has not been able to examine the deployment for more than a minute
+    watch 已超过一分钟无法检查该部署
+Its findings are old, and a new problem raises no alarm
+    检查结果已过时，新的问题也不会触发告警
+Read the log of watch, and check its load
+    请查看 watch 的日志和负载
+Run lockstep doctor to see the present state
+    运行 lockstep doctor 可以查看当前状态
+{} nodes take their cluster to be down
+    {1} 个节点认为集群不可用
+its INFO does not count its keys
+    它的 INFO 不提供键数
+{} keys became {}
+    键数从 {1} 变为 {2}
+at least {} writes are lost, and {}
+    至少丢失 {1} 次写入，{2}
+primary {} was flushed
+    主节点 {1} 被清空了
+primary {} came back from a restart without its latest data
+    主节点 {1} 重启后缺少最新的数据
+primary {} took over without the latest data
+    主节点 {1} 接管时缺少最新的数据
+primary {} lost its data while watch was not running
+    主节点 {1} 在 watch 未运行期间丢失了数据
+Its replicas follow it, so they lose the same
+    它的副本会跟着丢失同样的数据
+Applications miss that data, or read older values
+    应用会读不到这些数据，或者读到旧值
+If you have a backup, restore {} or an earlier moment (docs/restore.md)
+    如果有备份，请恢复到 {1} 或更早的时刻（docs/restore.md）
+This finding stays for a day
+    这条结果会保留一天
+To end it sooner, start watch with --accept {}
+    如果要提前结束，请在启动 watch 时加上 --accept {1}
+it has waited for a day
+    已经等待了一天
+a newer one replaces it
+    已被更新的告警取代
+replica {} is {} s behind its primary, and lacks {} bytes
+    副本 {1} 落后主节点 {2} 秒，缺少 {3} 字节
+It serves old data
+    它提供的是旧数据
+If it takes over now, the writes of that time are lost
+    如果现在由它接管，这段时间的写入会丢失
+Check the network between the two, and the load of the replica
+    请检查两者之间的网络和副本的负载
+If the lag is normal there, raise --replica-lag
+    如果这样的延迟属于正常，请调大 --replica-lag
+replica {} is gone: its primary has not listed it since {}
+    副本 {1} 已消失：自 {2} 起主节点没有再列出它
+Start it, or a new replica in its place
+    请启动它，或用新的副本代替它
+Else this finding stays for a day
+    否则这条结果会保留一天
+If you have removed it, start watch with --accept {}
+    如果是你移除了它，请在启动 watch 时加上 --accept {1}
 `;
