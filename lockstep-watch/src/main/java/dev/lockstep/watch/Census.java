@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param expiring how many keys have a time to live, on average of {@code meanTtl} milliseconds
  * @param lapsed how many keys have expired or were evicted since its start
  * @param loaded how many keys it found on its disk at its start
+ * @param aofBytes the size of its append-only file
  * @param changes since its last save
  * @param commands since its start, or since {@code CONFIG RESETSTAT}; so are the flushes
  * @param health changes when it begins or ends to refuse writes
@@ -39,6 +40,7 @@ record Census(
         long loaded,
         long usedBytes,
         long maxBytes,
+        long aofBytes,
         long changes,
         long commands,
         long flushAlls,
@@ -92,15 +94,18 @@ record Census(
                 number(info, "aof_enabled") == 0 ? number(info, "rdb_last_load_keys_loaded") : -1,
                 used,
                 limit,
+                number(info, "aof_current_size"),
                 number(info, "rdb_changes_since_last_save"),
                 number(info, "total_commands_processed"),
                 calls(info, "flushall"),
                 calls(info, "flushdb"),
                 number(info, "sync_full"),
-                full
-                        + text(info, "min_slaves_good_slaves")
-                        + text(info, "rdb_last_bgsave_status")
-                        + text(info, "aof_last_write_status"));
+                String.join(
+                        " ",
+                        String.valueOf(full),
+                        text(info, "min_slaves_good_slaves"),
+                        text(info, "rdb_last_bgsave_status"),
+                        text(info, "aof_last_write_status")));
     }
 
     /** Of all databases; -1 if the server does not count them. */
@@ -112,9 +117,22 @@ record Census(
 
     /** Whether both answers come from one process. Without a {@code run_id} only its uptime tells. */
     boolean isSameProcess(Census earlier) {
-        return process.isEmpty() && earlier.process.isEmpty()
+        return (process.isEmpty() && earlier.process.isEmpty())
                 ? server.equals(earlier.server) && uptimeSeconds >= earlier.uptimeSeconds
                 : process.equals(earlier.process);
+    }
+
+    /** Whether its process has started since the earlier answer. */
+    boolean hasRestartedSince(Census earlier) {
+        return !isSameProcess(earlier) && uptimeSeconds >= 0 && uptimeSeconds <= (at - earlier.at) / 1_000 + 1;
+    }
+
+    /** Whether it has started from a snapshot that may lack changes, and shows no history that would tell. */
+    boolean mayLackUnsaved(Census earlier) {
+        return hasRestartedSince(earlier)
+                && earlier.aofBytes < 0
+                && earlier.changes > 0
+                && !earlier.history.equals(parent);
     }
 
     private static long calls(InfoText info, String command) {

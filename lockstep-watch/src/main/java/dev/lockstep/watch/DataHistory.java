@@ -47,6 +47,7 @@ final class DataHistory {
     /** For each shard the census that made the file be written last. */
     private final Map<String, Census> noted = new HashMap<>();
 
+    private final SlotMoves moves = new SlotMoves();
     private long news;
 
     DataHistory(Saved saved) {
@@ -102,6 +103,18 @@ final class DataHistory {
         return found == null ? null : add(found);
     }
 
+    /** Takes the present shards after their censuses. Returns what was lost with slots that have moved. */
+    synchronized List<Loss> followSlots(List<Shard> present, long now) {
+        return moves.follow(present, this::of, now).stream()
+                .filter(found -> losses.stream()
+                        .noneMatch(told ->
+                                told.shard().equals(found.shard()) && !told.at().isBefore(found.keptUntil())))
+                .toList()
+                .stream()
+                .map(this::add)
+                .toList();
+    }
+
     private Loss add(Loss found) {
         List<Loss> own = losses.stream()
                 .filter(loss -> loss.shard().equals(found.shard()))
@@ -128,6 +141,15 @@ final class DataHistory {
 
     synchronized @Nullable Census last(Shard shard) {
         return of(shard.name()).last();
+    }
+
+    /** The last census with the keys, which may be of an earlier run. */
+    synchronized @Nullable Census counted(Shard shard) {
+        return of(shard.name()).counted();
+    }
+
+    synchronized long doubtedAt(Shard shard) {
+        return of(shard.name()).doubtedAt();
     }
 
     /** Newest first. */

@@ -168,7 +168,7 @@ final class Examiner {
     }
 
     private Undecided undecided(Topology topology, List<SentinelView> sentinels) {
-        return new Undecided(topology, sentinels, followed.history.data.shards());
+        return new Undecided(topology, sentinels, followed.history.data.shards(), followed.knownReplicas());
     }
 
     /** A finding if the examinations fail or hang, since the findings are old then. */

@@ -4,6 +4,7 @@ import dev.lockstep.doctor.NotChecked;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
+import java.time.Instant;
 import java.util.HashMap;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -36,6 +37,9 @@ final class FollowedData {
     WatchState.@Nullable Data look(Shard shard, long now) {
         Node primary = shard.primary();
         for (Census census : primary == null ? List.<Census>of() : censuses.take(primary)) {
+            if (history.data.last(shard) == null) {
+                noteUnseenChange(history.data.counted(shard), census, shard, now);
+            }
             note(history.data.take(census, shard), now);
         }
         note(history.data.followFormer(shard, censuses::take), now);
@@ -44,6 +48,16 @@ final class FollowedData {
         notChecked.remove(shard.name());
         if (primary == null || !primary.reachable() || (data != null && data.keys() != null)) {
             awaited.remove(shard.name());
+            long doubted = history.data.doubtedAt(shard);
+            if (primary != null && now - doubted < Loss.TOLD_FOR.toMillis()) {
+                notChecked.put(
+                        shard.name(),
+                        new NotChecked(
+                                Loss.CODE,
+                                primary.address().toString(),
+                                "it restarted from its snapshot at " + LossCheck.second(doubted)
+                                        + ", and does not show whether it had saved its last changes"));
+            }
         } else if (data != null || now - awaited.computeIfAbsent(shard.name(), first -> now) >= LATE_MILLIS) {
             notChecked.put(
                     shard.name(),
@@ -52,18 +66,47 @@ final class FollowedData {
         return data;
     }
 
+    /** Compares the first census of this run with the last one of the run before. */
+    private void noteUnseenChange(@Nullable Census stored, Census first, Shard shard, long now) {
+        if (stored != null
+                && !first.isSameProcess(stored)
+                && !(first.hasRestartedSince(stored) && first.server().equals(stored.server()))) {
+            history.add(new Event(
+                    Instant.ofEpochMilli(now),
+                    Event.NEW_PROCESS,
+                    shard.name(),
+                    first.server(),
+                    stored.server(),
+                    null,
+                    null,
+                    null));
+        }
+    }
+
     private void note(@Nullable Loss loss, long now) {
         if (loss != null) {
             history.add(Event.of(now, loss));
         }
     }
 
-    /** Forgets the shards that are gone, and the answers that nobody has taken for long. */
+    /** Follows the slots. Forgets the shards that are gone, and the answers that nobody has taken for long. */
     void keep(Topology topology, long now) {
+        history.data.followSlots(topology.shards(), now).forEach(loss -> note(loss, now));
         censuses.forgetBefore(now - FORGOTTEN_MILLIS);
         Set<String> names = topology.shards().stream().map(Shard::name).collect(Collectors.toSet());
         notChecked.keySet().retainAll(names);
         awaited.keySet().retainAll(names);
+    }
+
+    /** Whether the shard's primary answers about its data, which it does not while it loads them. */
+    boolean isLoaded(Shard shard) {
+        Census last = history.data.last(shard);
+        Node primary = shard.primary();
+        return last != null
+                && primary != null
+                && (primary.runId() == null
+                        || last.process().isEmpty()
+                        || last.process().equals(primary.runId()));
     }
 
     List<NotChecked> notChecked() {

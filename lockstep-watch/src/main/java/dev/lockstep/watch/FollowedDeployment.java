@@ -171,7 +171,8 @@ final class FollowedDeployment {
         Shard shard = topology.shards().get(0);
         Node primary = shard.primary();
         ReplicationInfo info = primary == null || !primary.reachable() ? null : primary.info();
-        if (primary == null || info == null) {
+        if (primary == null || info == null || !data.isLoaded(shard)) {
+            replicas.awaitPrimary(now);
             return;
         }
         if (lastHistory.equals(info.parentHistory())
@@ -222,6 +223,11 @@ final class FollowedDeployment {
 
     HistoryStore.Stored stored(Examiner examiner) {
         return examiner.stored(history.saved(clock.millis())).with(own, knownReplicas);
+    }
+
+    /** The replicas that a primary without sentinels has had, also those that are gone. Any thread may ask. */
+    List<String> knownReplicas() {
+        return knownReplicas.stream().map(ReplicaRules.Known::address).toList();
     }
 
     /** Changes when a primary begins or ends to refuse writes. */

@@ -31,6 +31,7 @@ record Loss(
     static final String FLUSH = "flush";
     static final String RESTART = "restart";
     static final String FAILOVER = "failover";
+    static final String SLOTS = "slots";
     static final String UNSEEN = "unseen";
 
     Loss {
@@ -50,6 +51,7 @@ record Loss(
             case FLUSH -> "primary " + server + " was flushed";
             case RESTART -> "primary " + server + " came back from a restart without its latest data";
             case FAILOVER -> "primary " + server + " took over without the latest data";
+            case SLOTS -> "the slots of primary " + server + " went to other shards without their keys";
             default -> "primary " + server + " lost its data while watch was not running";
         };
         return new Finding(

@@ -6,6 +6,7 @@ import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
+import java.util.Map;
 import java.util.Objects;
 import org.jspecify.annotations.Nullable;
 
@@ -24,10 +25,13 @@ final class LossCheck {
     private static final long MANY = 1_000;
 
     /** Fewer keys than this come and go at any time. */
-    private static final long FEW = 100;
+    static final long FEW = 100;
 
     /** Less of the replication stream may be only the pings of the primary and the greetings of the sentinels. */
     private static final long MORE_THAN_PINGS = 4_096;
+
+    private static final long LEAST_BYTES_OF_A_KEY = 7;
+    private static final long USUAL_BUFFERS = 1 << 20;
 
     /** A replica that is in step lacks the last milliseconds. One that lacked a write until the next census was far behind. */
     private static final long FAR_BEHIND_MILLIS = 700;
@@ -83,7 +87,15 @@ final class LossCheck {
     }
 
     private static boolean goesOn(Census before, Census now) {
-        return now.isSameProcess(before) && now.history().equals(before.history());
+        return now.isSameProcess(before) && now.history().equals(before.history()) && !isReloaded(before, now);
+    }
+
+    /** By {@code DEBUG RELOAD}. */
+    private static boolean isReloaded(Census before, Census now) {
+        return now.isSameProcess(before)
+                && now.history().equals(before.history())
+                && Math.min(before.loaded(), now.loaded()) >= 0
+                && now.loaded() != before.loaded();
     }
 
     private void remember(Census before, Census now) {
@@ -104,8 +116,7 @@ final class LossCheck {
 
     private @Nullable Loss lost(Census before, Census now, double stayed, Shard shard) {
         boolean sameProcess = now.isSameProcess(before);
-        boolean restarted =
-                !sameProcess && now.uptimeSeconds() >= 0 && now.uptimeSeconds() <= (now.at() - before.at()) / 1_000 + 1;
+        boolean restarted = now.hasRestartedSince(before);
         long expected = Math.round(before.keys() * stayed) - mayHaveLapsed(before, now, sameProcess, restarted);
         // Applications may have filled it again. A full copy also sets this figure, but then the history has a parent.
         long after = restarted && now.loaded() >= 0 && now.cut() < 0 ? Math.min(now.loaded(), now.keys()) : now.keys();
@@ -118,10 +129,12 @@ final class LossCheck {
             writes = 0;
         }
 
-        String cause = stored ? Loss.UNSEEN : restarted ? Loss.RESTART : Loss.FAILOVER;
+        String cause = stored ? Loss.UNSEEN : restarted || isReloaded(before, now) ? Loss.RESTART : Loss.FAILOVER;
         boolean isLost;
-        if (sameProcess && isFlushed(before, now, expected)) {
+        long flushed = sameProcess ? flushed(before, now, expected) : 0;
+        if (flushed > 0) {
             cause = Loss.FLUSH;
+            after = before.keys() - flushed;
             isLost = true;
         } else if (goesOn(before, now)) {
             isLost = false;
@@ -131,7 +144,9 @@ final class LossCheck {
         } else if (stored) { // applications may have deleted much in the meantime
             isLost = after < expected / 2.0;
         } else {
-            isLost = writes > 0 || isTooFew(after, expected);
+            isLost = writes > 0
+                    || (isTooFew(after, expected) && !(restarted && hasLoggedDeletions(before, now, expected - after)))
+                    || (now.mayLackUnsaved(before) && expected >= before.keys() * 0.9 && hasShrunk(before, now));
         }
         long kept = unkept.isEmpty() ? before.at() : unkept.get(0).from();
         return isLost
@@ -148,35 +163,55 @@ final class LossCheck {
                 : null;
     }
 
-    private static Instant second(long millis) {
+    static Instant second(long millis) {
         return Instant.ofEpochSecond(millis / 1_000);
     }
 
-    /** A server that does not count its commands, or whose counters were just reset, shows a flush only by its keys. */
-    private boolean isFlushed(Census before, Census now, long expected) {
+    /** Each key that was deleted after the last census is in the append-only file. */
+    private static boolean hasLoggedDeletions(Census before, Census now, long keys) {
+        return before.aofBytes() >= 0 && now.aofBytes() - before.aofBytes() >= keys * LEAST_BYTES_OF_A_KEY;
+    }
+
+    /** A queue or a stream that has lost its entries is still one key. */
+    private static boolean hasShrunk(Census before, Census now) {
+        return now.usedBytes() >= 0 && now.usedBytes() < before.usedBytes() / 2 - USUAL_BUFFERS;
+    }
+
+    /** How many keys were flushed. A server that does not count its commands, or whose counters were reset, shows that only by its keys. */
+    private long flushed(Census before, Census now, long expected) {
         boolean reset = now.commands() < before.commands();
         if (now.flushAlls() < 0 || (reset && now.flushAlls() + now.flushDbs() == 0)) {
-            return !stored && expected >= FEW && now.keys() <= expected / 100;
+            return !stored && expected >= FEW && now.keys() <= expected / 100 ? before.keys() - now.keys() : 0;
         }
-        boolean all = now.flushAlls() > (reset ? 0 : before.flushAlls());
-        boolean one = now.flushDbs() > (reset ? 0 : before.flushDbs());
-        return before.keys() > 0 && (all || (one && hasEmptiedDatabase(before, now)));
+        if (now.flushAlls() > (reset ? 0 : before.flushAlls())) {
+            return before.keys();
+        }
+        return now.flushDbs() > (reset ? 0 : before.flushDbs()) ? ofEmptiedDatabases(before, now) : 0;
     }
 
     /**
      * FLUSHDB may have hit a database without keys. It counts each key that it removes as a change, and each key that is there now took
      * another one. That shows it also if the applications have written all keys again.
      */
-    private boolean hasEmptiedDatabase(Census before, Census now) {
+    private long ofEmptiedDatabases(Census before, Census now) {
         long changes = stored ? 0 : now.changes() - before.changes() + now.lapsed() - before.lapsed();
         long usual = writings.isEmpty() || writings.getLast().until() != before.at()
                 ? 0
                 : writings.getLast().writes();
-        return Objects.requireNonNull(before.databases()).entrySet().stream().anyMatch(database -> {
+        Map<Integer, Long> present = Objects.requireNonNull(now.databases());
+        long gone = 0;
+        long refilled = 0;
+        for (Map.Entry<Integer, Long> database :
+                Objects.requireNonNull(before.databases()).entrySet()) {
             long had = database.getValue();
-            long has = Objects.requireNonNull(now.databases()).getOrDefault(database.getKey(), 0L);
-            return has < had / 2.0 || changes >= had + has + (has < had * 0.9 ? 0 : 2 * usual);
-        });
+            long has = present.getOrDefault(database.getKey(), 0L);
+            if (has < had / 2.0) {
+                gone += had;
+            } else if (changes >= had + has + (has < had * 0.9 ? 0 : 2 * usual)) {
+                refilled = Math.max(refilled, had);
+            }
+        }
+        return gone > 0 ? gone : refilled;
     }
 
     /** How many keys may have expired or been evicted. A new primary has not counted all of these. */

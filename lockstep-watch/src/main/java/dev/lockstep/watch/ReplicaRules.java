@@ -29,6 +29,9 @@ final class ReplicaRules {
     /** An address may turn out to be another name of a server that is known already. */
     private static final long SETTLES_MILLIS = 2_000;
 
+    /** A replica needs so long to find its primary again. */
+    private static final long RECONNECTS_MILLIS = 3_000;
+
     /** When a replica was a member first and last. */
     record Known(String address, long from, long until) {
 
@@ -45,7 +48,8 @@ final class ReplicaRules {
     private final long mostLag;
     private final Map<String, Known> known = new LinkedHashMap<>();
     private final Map<String, Finding> lagging = new LinkedHashMap<>();
-    private List<Finding> gone = List.of();
+    private List<Finding> gone;
+    private long primaryAwayAt;
 
     ReplicaRules(Duration mostLag, List<Known> stored, List<Issue> before) {
         this.mostLag = mostLag.toMillis();
@@ -130,8 +134,15 @@ final class ReplicaRules {
         }
         gone = known.values().stream()
                 .filter(replica -> !members.contains(replica.address))
+                .filter(replica -> Math.abs(now - primaryAwayAt) >= RECONNECTS_MILLIS
+                        || gone.stream().anyMatch(told -> told.where().equals(replica.address)))
                 .map(replica -> gone(shard, replica))
                 .toList();
+    }
+
+    /** Notes that the primary is away or loads its data, and so lists no replica. */
+    void awaitPrimary(long now) {
+        primaryAwayAt = now;
     }
 
     private static Finding gone(Shard shard, Known replica) {

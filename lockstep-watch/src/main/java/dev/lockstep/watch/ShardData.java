@@ -11,6 +11,8 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.function.Function;
+import java.util.stream.IntStream;
+import java.util.stream.LongStream;
 import org.jspecify.annotations.Nullable;
 
 /** The data of one shard: its present figures, their past, and the last census that a loss would be measured from. Not thread-safe. */
@@ -18,9 +20,13 @@ final class ShardData {
 
     /** What outlasts a restart. The slots find the shard again, since a cluster's shard has another name at each start. */
     record Saved(
-            List<SlotRange> slots, long seenAt, @Nullable Census counted, Map<String, Series.Saved> series) {
+            List<SlotRange> slots,
+            long seenAt,
+            long doubtedAt,
+            @Nullable Census counted,
+            Map<String, Series.Saved> series) {
 
-        static final Saved EMPTY = new Saved(List.of(), 0, null, Map.of());
+        static final Saved EMPTY = new Saved(List.of(), 0, 0, null, Map.of());
 
         Saved {
             slots = List.copyOf(slots);
@@ -40,6 +46,7 @@ final class ShardData {
     private @Nullable Former former;
     private List<SlotRange> slots;
     private long seenAt;
+    private long doubtedAt;
 
     /** The last census that has the keys. */
     private @Nullable Census counted;
@@ -53,6 +60,7 @@ final class ShardData {
     ShardData(Saved saved) {
         slots = saved.slots;
         seenAt = saved.seenAt;
+        doubtedAt = saved.doubtedAt;
         counted = saved.counted == null || saved.counted.keys() < 0 ? null : saved.counted;
         check = new LossCheck(counted, slots.stream().mapToInt(SlotRange::size).sum());
         for (Range range : Range.values()) {
@@ -87,7 +95,11 @@ final class ShardData {
             former = new Former(replaced, check, census);
             check = new LossCheck(null, 0);
         }
-        return check.next(census, shard);
+        Loss loss = check.next(census, shard);
+        if (loss == null && replaced != null && replaced.keys() > 0 && census.mayLackUnsaved(replaced)) {
+            doubtedAt = census.at();
+        }
+        return loss;
     }
 
     /** Follows a former primary that still takes writes. Returns what is lost with it once it has stopped, and else null. */
@@ -143,6 +155,25 @@ final class ShardData {
         return last;
     }
 
+    @Nullable
+    Census counted() {
+        return counted;
+    }
+
+    /** The fewest keys of each step that ends after a moment. */
+    LongStream keys(Range range, long since, long now) {
+        Series.Columns columns = columns("", range, now);
+        return IntStream.range(0, columns.at().length)
+                .filter(step -> columns.at()[step] > since)
+                .mapToLong(step -> columns.keys()[step])
+                .filter(keys -> keys >= 0);
+    }
+
+    /** When the primary last started from a snapshot that may have lacked changes; 0 if never. */
+    long doubtedAt() {
+        return doubtedAt;
+    }
+
     /** How many full copies its primaries have begun in this run. */
     long fullCopies() {
         return fullCopies;
@@ -166,6 +197,6 @@ final class ShardData {
     Saved saved() {
         Map<String, Series.Saved> steps = new HashMap<>();
         series.forEach((range, each) -> steps.put(range.word, each.saved()));
-        return new Saved(slots, seenAt, counted, steps);
+        return new Saved(slots, seenAt, doubtedAt, counted, steps);
     }
 }

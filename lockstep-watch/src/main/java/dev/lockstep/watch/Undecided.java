@@ -27,8 +27,11 @@ final class Undecided {
     private final Set<String> answering = new HashSet<>();
     private final Map<String, Shard> shards = new HashMap<>();
 
-    /** @param knownShards how many shards the deployment had when a server last answered */
-    Undecided(Topology topology, List<SentinelView> sentinels, long knownShards) {
+    /**
+     * @param knownShards how many shards the deployment had when a server last answered
+     * @param knownReplicas those that the topology has forgotten count as silent
+     */
+    Undecided(Topology topology, List<SentinelView> sentinels, long knownShards, List<String> knownReplicas) {
         this.topology = topology;
         this.knownShards = knownShards;
         sentinels.forEach(view ->
@@ -39,6 +42,7 @@ final class Undecided {
                     .forEach(node -> (node.reachable() ? answering : silent)
                             .add(node.address().toString()));
         }
+        knownReplicas.stream().filter(replica -> !answering.contains(replica)).forEach(silent::add);
     }
 
     /** What was found about the set-up, and what could not be checked again. */

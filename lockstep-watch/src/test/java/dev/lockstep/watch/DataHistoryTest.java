@@ -9,6 +9,8 @@ import dev.lockstep.topology.SlotRange;
 import java.util.List;
 import java.util.Map;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 class DataHistoryTest {
 
@@ -79,5 +81,22 @@ class DataHistoryTest {
         answer(history, shard, 3, 0, NOW + 2_000);
 
         assertThat(history.columns(Range.MINUTES, NOW + 9_000).get(0).keys()).containsExactly(1, 3);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"4000, 0", "3000, 1"})
+    void slotsMustTakeTheirKeysAlong(long keysOfHeir, int losses) {
+        DataHistory history = new DataHistory(DataHistory.Saved.EMPTY);
+        List<Shard> before = List.of(shard("one", 0, 299), shard("other", 300, 599));
+        List<Shard> after = List.of(shard("one", 0, 199), shard("other", 200, 599));
+        before.forEach(shard -> answer(history, shard, 3_000, 0, NOW));
+        history.followSlots(before, NOW);
+        answer(history, before.get(0), 2_000, 0, NOW + 1_000);
+        answer(history, after.get(1), keysOfHeir, 0, NOW + 2_000);
+
+        assertThat(history.followSlots(after, NOW + 2_000)).isEmpty();
+        assertThat(history.followSlots(after, NOW + 2_000 + SlotMoves.SETTLES_MILLIS))
+                .hasSize(losses)
+                .allMatch(loss -> loss.keysBefore() == 3_000 && loss.keysAfter() == 2_000);
     }
 }

@@ -1,6 +1,7 @@
 package dev.lockstep.watch;
 
 import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.doctor.Acceptance;
 import dev.lockstep.local.LocalDeployment;
@@ -100,9 +101,11 @@ class GreenIT {
         try (LocalDeployment servers = LocalRedis.standalone().replicas(2).start()) {
             LocalServer lagging = servers.replicas().get(0);
             LocalServer gone = servers.replicas().get(1);
+            gone.command("CONFIG", "SET", "replica-read-only", "no");
             UnaryOperator<WatchSettings> strict = all -> all.replicaLag(Duration.ofSeconds(3));
             try (Watching watch = watch(servers, strict)) {
                 watch.untilWhole(2);
+                until(watch, "replica-writable", 1);
                 lagging.command("CLIENT", "PAUSE", "600000", "WRITE"); // it answers, but applies nothing
                 servers.primary().command("SET", "a", "1");
                 assertThat(until(watch, "replica-lagging", 1).get(0).server()).endsWith(":" + lagging.port());
@@ -111,10 +114,14 @@ class GreenIT {
                 watch.untilDeployment(now ->
                         now.findings().stream().anyMatch(issue -> issue.seen().contains(" is gone")));
             }
+            servers.primary().command("CONFIG", "SET", "maxmemory-policy", "allkeys-lfu");
             try (Watching watch = watch(servers, strict)) {
                 assertThat(Watching.codes(
                                 watch.untilDeployment(DeploymentState::examined).findings()))
                         .contains("replica-lagging", "replica-down");
+                // The checks of the set-up have ended when they find this.
+                until(watch, "settings-differ", 1);
+                assertThat(alarms("replica-writable")).hasSize(1);
 
                 lagging.command("CLIENT", "UNPAUSE");
                 gone.restart();
@@ -205,6 +212,26 @@ class GreenIT {
             assertThat(until(watch, "data-lost", 1).get(0).seen())
                     .startsWith("at least 1,500 writes are lost, and 1 keys became 0")
                     .contains(":" + successor.port() + " took over");
+        }
+    }
+
+    @Test
+    void aChangeOfThePrimaryWhileWatchWasAwayIsTold() throws IOException {
+        try (LocalDeployment servers = LocalRedis.sentinel().replicas(1).start()) {
+            LocalServer successor = servers.replicas().get(0);
+            try (Watching watch = watch(servers, all -> all)) {
+                untilKeys(watch, 0);
+            }
+            servers.primary().kill();
+            await().atMost(Watching.PATIENCE)
+                    .until(() -> String.valueOf(successor.command("ROLE")).contains("master"));
+            try (Watching watch = watch(servers, all -> all)) {
+                watch.untilDeployment(now -> now.totals().failovers() == 1);
+            }
+            assertThat(alarms("new-process"))
+                    .singleElement()
+                    .asString()
+                    .contains("the new primary is 127.0.0.1:" + successor.port());
         }
     }
 }

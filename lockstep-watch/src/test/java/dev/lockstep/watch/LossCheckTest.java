@@ -207,4 +207,30 @@ class LossCheckTest {
         assertThat(answer(10_000, "total_commands_processed", 5)).isNull();
         assertThat(answer(0, "total_commands_processed", 1).cause()).isEqualTo("flush");
     }
+
+    @ParameterizedTest
+    @CsvSource({"160000, false", "100018, true", "40000, true"})
+    void deletionsJustBeforeARestartShowInTheAppendOnlyFile(long bytes, boolean lost) {
+        answer(5_000, "aof_current_size", 100_000);
+        info.put("aof_current_size", bytes);
+
+        assertThat(restart(2_000) != null).isEqualTo(lost);
+    }
+
+    @ParameterizedTest
+    @CsvSource({"20000, 1000000, true", "20000, 9000000, false", "0, 1000000, false"})
+    void aQueueThatComesBackFromAnOldSnapshotShowsInTheMemory(long unsaved, long bytes, boolean lost) {
+        answer(1, "used_memory", 11_000_000, "rdb_changes_since_last_save", unsaved);
+        info.put("used_memory", bytes);
+
+        assertThat(restart(1) != null).isEqualTo(lost);
+    }
+
+    @Test
+    void aReloadOfAnOlderSnapshotIsALoss() {
+        answer(5_000, "aof_enabled", 0, "rdb_last_load_keys_loaded", 0);
+
+        assertThat(answer(5_000, "rdb_last_load_keys_loaded", 5_000)).isNull();
+        assertThat(answer(100, "rdb_last_load_keys_loaded", 100).cause()).isEqualTo("restart");
+    }
 }
