@@ -249,7 +249,7 @@ class StatusIT {
             assertThat(run.code()).isEqualTo(4);
             assertThat(run.err()).contains("No verified primary", "127.0.0.1:" + primary);
             assertThat(run.out())
-                    .contains("ERROR: No verified primary", "nothing listens there")
+                    .contains("ERROR: \"No verified primary", "nothing listens there")
                     .containsPattern("(?m)^primary +127.0.0.1:" + primary + " +down")
                     .containsPattern("(?m)^replica +127.0.0.1:" + replica + " +up");
 
