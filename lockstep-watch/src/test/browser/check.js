@@ -129,11 +129,11 @@ async function lagAlarmsAndLoss(shop) {
     const refusal = `${scratch}/refuse`;
     const receiver = await serve((_, response) => response.writeHead(existsSync(refusal) ? 503 : 200).end());
     const { page, stop } = await startWatch('data', `shop=${shop.uri}`, `sessions=${sessions.uri}`, '--replica-lag', '3s',
-        '--alarm', `json=http://${receiver}/`, '--alarm-command', `test ! -e ${refusal}`, '--accept', 'shop=one-host');
+        '--alarm', `json=http://${receiver}/`, '--alarm-command', `test ! -e ${refusal}`, '--accept', 'shop=no-fence');
     await page.locator('.tile', { hasText: 'shop' }).click();
     await shows(page, 'h1[data-health=ok]');
     await anOldStateIsNotGreen(page.url());
-    await shows(page, '.accepted [data-code=one-host]', 'Accepted for good');
+    await shows(page, '.accepted [data-code=no-fence]', 'Accepted for good');
     await shows(page, '.shard .figures', /Keys10,00\d.*MBof 8 MBWrites\/s[1-9]/);
 
     slow.hold();

@@ -6,6 +6,7 @@ import { listed, prose, say, time } from './words.js';
 
 // The doctor gives each command a line of its own, and puts "# " before one that is for the reader to decide.
 const SHELL_LINE = /^(# |redis-cli |REDISCLI_AUTH=|lockstep )/;
+const OPTION = /(--accept (?:'.*'|[\w=-]+))/;
 const COPIED_MILLIS = 2000;
 const UNFOLDED_ON_A_PHONE = 2;
 
@@ -82,8 +83,10 @@ function cure(text) {
             parts.push({ shell, text: line });
         }
     }
-    return parts.map(part => (part.shell ? shellLines(part.text) : h('p', {}, prose(part.text))));
+    return parts.map(part => (part.shell ? shellLines(part.text) : sentences(part.text)));
 }
+
+const sentences = text => h('p', {}, prose(text).split(OPTION).map((piece, n) => (n % 2 ? h('code', {}, piece) : piece)));
 
 function shellLines(text) {
     return h('div', { class: 'shell' },

@@ -40,19 +40,23 @@ function sentence(text) {
 
 /**
  * A blank takes in further clauses only where they keep their place: at an end that is an end of the translation too, or right behind a
- * word, where Java appends remarks.
+ * word, where Java appends remarks. The loose pattern is for names that have a semicolon themselves.
  */
 function template(english, chinese) {
     const parts = english.split('{}');
-    const blank = n => {
+    const blank = (n, inner) => {
         const first = n === 1 && parts[0] === '';
         const last = n === parts.length - 1 && parts[n] === '';
-        const open = (first && chinese.startsWith('{1}')) || (last && chinese.endsWith(`{${n}}`)) || /\w$/.test(parts[n - 1]);
-        return open ? '(.*?)' : `((?:(?!${first || last ? '[:;]' : ';'} ).)*?)`;
+        if ((first && chinese.startsWith('{1}')) || (last && chinese.endsWith(`{${n}}`)) || /\w$/.test(parts[n - 1])) {
+            return '(.*?)';
+        }
+        return first || last ? '((?:(?![:;] ).)*?)' : inner;
     };
-    const pattern = parts.map((part, n) => (n > 0 ? blank(n) : '') + part.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')).join('');
+    const escaped = parts.map(part => part.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'));
+    const pattern = inner => new RegExp(`^${escaped.map((part, n) => (n > 0 ? blank(n, inner) : '') + part).join('')}$`);
     const fixed = parts.join('');
-    return { parts, chinese, pattern: new RegExp(`^${pattern}$`), weight: fixed.length, short: fixed.match(/\w+/g).length < 3 };
+    const short = (fixed.match(/\w+/g) ?? []).length < 3;
+    return { parts, chinese, strict: pattern('((?:(?!; ).)*?)'), loose: pattern('(.*?)'), weight: fixed.length, short };
 }
 
 /** Of all ways to read a text, the first that leaves the fewest English words. A single word may be a name. */
@@ -74,19 +78,24 @@ function translated(text) {
 
 const leftIn = pieces => pieces.reduce((sum, piece) => sum + piece.left, 0);
 
-/** The text by each template that fits, and then as two clauses. */
 function* readings(text, verbatim) {
-    for (const { parts, pattern, chinese, short } of templates) {
-        const blanks = !(short && verbatim) && parts.every(part => text.includes(part)) && text.match(pattern)?.slice(1).map(translated);
-        // A short template such as "{} and {}" fits much that it does not mean, so only a quotation in it may be unknown.
-        if (blanks && !(short && blanks.some((blank, n) => blank.left > 0 && !parts[n].endsWith(': ')))) {
-            yield { text: tidy(chinese.replace(/\{(\d)}/g, (_, n) => blanks[n - 1].text)), left: leftIn(blanks) };
-        }
-    }
+    const fitting = templates.filter(({ parts, short }) => !(short && verbatim) && parts.every(part => text.includes(part)));
+    yield* byTemplates(text, fitting, 'strict');
     for (const { 0: joint, index } of verbatim ? [] : [...text.matchAll(/[;:,] /g)].slice(0, MOST_CLAUSES)) {
         const clauses = [text.slice(0, index), text.slice(index + joint.length)].map(translated);
         if (clauses[0].text + joint + clauses[1].text !== text) {
             yield { text: clauses[0].text + MARKS[joint[0]] + clauses[1].text, left: leftIn(clauses) };
+        }
+    }
+    yield* byTemplates(text, fitting.filter(each => !each.short), 'loose');
+}
+
+function* byTemplates(text, fitting, kind) {
+    for (const { parts, [kind]: pattern, chinese, short } of fitting) {
+        const blanks = text.match(pattern)?.slice(1).map(translated);
+        // A short template such as "{} and {}" fits much that it does not mean, so only a quotation in it may be unknown.
+        if (blanks && !(short && blanks.some((blank, n) => blank.left > 0 && !parts[n].endsWith(': ')))) {
+            yield { text: tidy(chinese.replace(/\{(\d)}/g, (_, n) => blanks[n - 1].text)), left: leftIn(blanks) };
         }
     }
 }

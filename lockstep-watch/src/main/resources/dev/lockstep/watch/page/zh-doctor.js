@@ -237,8 +237,10 @@ You must decide: more than one has data of its own, and a server that becomes a 
     需要由你决定：不止一台服务器有独有的数据，而改为副本的服务器会丢失它所有的键
 First save each one to a file in this folder
     请先把每一台的数据保存到当前目录
-{} of {}
-    {2} 的 {1}
++ {} keys of {}
+    {2} 的 {1} 个键
++ {} key of {}
+    {2} 的 {1} 个键
 {} and {}
     {1} 和 {2}
 To keep {} with {}, and lose {}

@@ -111,6 +111,14 @@ Set masteruser and masterauth of {} to a user that may run ping, replconf and ps
     请把 {1} 的 masteruser 和 masterauth 设为在那里有权执行 ping、replconf 和 psync 的用户
 The handshake timed out after {} ms
     握手在 {1} 毫秒后超时
+{} link down
+    {1} 复制断开
++ {} PRIMARY {}
+    {1} 主节点 {2}
++ {} REPLICA {}
+    {1} 副本 {2}
++ {} ({})
+    {1}（{2}）
 not asked yet
     尚未询问
 from here, its address leads to another server with other data
