@@ -125,8 +125,9 @@ class WatchedFaultsIT {
             servers.strike(loop, Duration.ZERO, () -> {
                 if (writers.longestSilence() >= OUTAGE_NANOS) {
                     outage.set(true);
-                    if (watch.isGreen()) {
-                        problems.add("the page was green in an outage");
+                    if (watch.isGreen() && writers.longestSilence() >= OUTAGE_NANOS) { // it may just have ended
+                        problems.add("the page was green in an outage, after "
+                                + writers.longestSilence() / 1_000_000_000 + " s");
                     }
                 }
             });

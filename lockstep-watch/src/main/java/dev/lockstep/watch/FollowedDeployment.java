@@ -5,6 +5,7 @@ import dev.lockstep.doctor.HiddenReplica;
 import dev.lockstep.doctor.Observation;
 import dev.lockstep.doctor.Observatory;
 import dev.lockstep.doctor.Promises;
+import dev.lockstep.doctor.Severity;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
@@ -40,6 +41,7 @@ import org.jspecify.annotations.Nullable;
 final class FollowedDeployment {
 
     private static final int RECENT_EVENTS = 20;
+    private static final long SILENT_MILLIS = 2_000;
 
     /* A late server is asked every 15 ms. With a client's short timeouts, a busy moment of this process would make many servers look
      * late, and the questions to them would keep it busy. So these replace the defaults, but not what the user has set. */
@@ -205,9 +207,34 @@ final class FollowedDeployment {
         List<Finding> found = new ArrayList<>(replicas.findings());
         history.data.losses().forEach(loss -> found.add(loss.finding(name)));
         examiner.overdue().ifPresent(found::add);
+        found.addAll(silentPrimaries(now));
         own = Issue.following(Issue.together(examiner.issues(), own), found, now);
         knownReplicas = replicas.known();
         return Issue.together(examiner.issues(), own);
+    }
+
+    /** An examination of many servers takes seconds, and the page must not be green meanwhile. Its finding then replaces this one. */
+    private List<Finding> silentPrimaries(long now) {
+        List<Finding> found = new ArrayList<>();
+        for (Shard shard : topology.shards()) {
+            Node primary = shard.primary();
+            if (primary != null
+                    && !primary.reachable()
+                    && !shard.slots().isEmpty()
+                    && history.since(primary.address().toString(), now) <= now - SILENT_MILLIS) {
+                String address = primary.address().toString();
+                found.add(new Finding(
+                        Undecided.NO_PRIMARY,
+                        Severity.ERROR,
+                        address,
+                        shard.name(),
+                        address,
+                        "no primary answers: " + address + ", " + primary.problem(),
+                        "No application can write, and most cannot read",
+                        "Start it, or see why no replica takes over: the other findings may say it"));
+            }
+        }
+        return found;
     }
 
     /** Differs from the value before if the history's file must not wait. */

@@ -112,6 +112,12 @@ final class History {
         return before == null ? begun : before;
     }
 
+    /** Since when a node has been in its present state. */
+    synchronized long since(String address, long now) {
+        Span span = open.get(address);
+        return span == null ? now : span.from;
+    }
+
     /** Ends the spans of the nodes that are members no more, and forgets what is too old. */
     synchronized void keep(Set<String> members, long now) {
         open.values().removeIf(span -> !members.contains(span.address) && ended.add(span.until(now)));

@@ -16,7 +16,7 @@ import java.util.stream.Stream;
 /** Keeps the findings that an examination could not check again. To resolve one of them would claim what nobody has seen. */
 final class Undecided {
 
-    private static final String NO_PRIMARY = "no-primary";
+    static final String NO_PRIMARY = "no-primary";
 
     /** These say that a server is silent, so its silence decides them. */
     private static final Set<String> OF_SILENCE = Set.of(ReplicaRules.DOWN, "sentinel-down");
