@@ -8,7 +8,7 @@ import { listed, prose, say, time } from './words.js';
 const SHELL_LINE = /^(# |redis-cli |REDISCLI_AUTH=|lockstep )/;
 const OPTION = /(--accept (?:'.*'|[\w=-]+))/;
 const COPIED_MILLIS = 2000;
-const UNFOLDED_ON_A_PHONE = 2;
+const UNFOLDED_ON_A_PHONE = 1;
 
 /** The warnings and errors of a deployment, a copy or a backup. Lost data is not among them, since it has the top of the page. */
 export function problems(subject) {

@@ -50,7 +50,7 @@ function template(english, chinese) {
         if ((first && chinese.startsWith('{1}')) || (last && chinese.endsWith(`{${n}}`)) || /\w$/.test(parts[n - 1])) {
             return '(.*?)';
         }
-        return first || last ? '((?:(?![:;] ).)*?)' : inner;
+        return first || last ? '((?:(?![:;] | and ).)*?)' : inner;
     };
     const escaped = parts.map(part => part.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&'));
     const pattern = inner => new RegExp(`^${escaped.map((part, n) => (n > 0 ? blank(n, inner) : '') + part).join('')}$`);
