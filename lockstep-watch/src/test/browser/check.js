@@ -138,7 +138,7 @@ async function lagAlarmsAndLoss(shop) {
 
     slow.hold();
     await shows(page, '[data-code=replica-lagging]', addressOf(replica));
-    await shows(page, '#alarms [data-outcome=sent]', 'replica-lagging');
+    await shows(page, '#alarms tr:has([data-outcome=sent])', 'replica-lagging');
     await look(page, shots, 'lagging-replica');
 
     writeFileSync(refusal, '');

@@ -1,7 +1,7 @@
 // Which alarms were sent, which wait, and which failed.
 
 import { h } from './dom.js';
-import { firstAndFolded, sign, table } from './parts.js';
+import { firstAndFolded, groupedBy, sign, table } from './parts.js';
 import { listed, named, prose, say, time } from './words.js';
 
 const UNFOLDED = 5;
@@ -21,10 +21,11 @@ export function unheard(state) {
 }
 
 export function alarmList({ alarms, receivers }) {
+    const byAlarm = groupedBy(alarms, ({ at, summary }) => `${at} ${summary}`);
     const rows = some => table(['when', 'alarm', 'delivery'], some.map(row));
     const more = rest => {
         const all = say('alarms.more', { n: rest.length });
-        const unsent = rest.filter(alarm => alarm.outcome !== 'sent').length;
+        const unsent = rest.filter(deliveries => deliveries.some(each => each.outcome !== 'sent')).length;
         return unsent > 0 ? say('alarms.unsent', { all, n: unsent }) : all;
     };
     return h('section', { key: 'alarms', id: 'alarms', class: 'part' },
@@ -33,24 +34,29 @@ export function alarmList({ alarms, receivers }) {
             ? say('alarms.nobody')
             : say('alarms.receivers', { names: listed(...receivers.map(receiver => nameOf(receiver.name))) })),
         alarms.length > 0
-            ? h('div', { class: 'panel' }, firstAndFolded(alarms, UNFOLDED, rows, more))
+            ? h('div', { class: 'panel' }, firstAndFolded(byAlarm, UNFOLDED, rows, more))
             : receivers.length > 0 && h('p', { class: 'panel quiet' }, say('alarms.none')));
 }
 
-function row({ at, name, code, where, summary, receiver, outcome, attempts, problem }) {
+/** One alarm, with what became of it at each receiver. */
+function row(deliveries) {
+    const [{ at, name, code, where, summary }] = deliveries;
     // A summary is "[word] name: code at where: what was seen".
     const [, word, seen = summary] = summary.replace(` ${name}: ${code} at ${where}: `, '\n').match(/^\[(.+)]\n(.*)/) ?? [];
-    const tone = TONES[outcome] ?? (problem ? 'warn' : 'waiting');
-    return h('tr', { key: `${at} ${code} ${where} ${receiver}`, 'data-outcome': outcome },
+    return h('tr', { key: `${at} ${code} ${where}` },
         h('td', {}, h('time', { datetime: at }, time(at))),
         h('td', {},
             h('p', {}, h('b', {}, listed(word && named('alarm', word), name)), ' ', h('code', {}, code)),
             h('p', {}, prose(seen)),
             !seen.includes(where) && where !== name && h('small', {}, prose(where, false))),
-        h('td', {},
-            h('p', { class: 'outcome', 'data-health': tone },
-                sign(tone),
-                named('outcome', outcome === 'waiting' && problem ? 'retried' : outcome)),
-            h('p', {}, listed(nameOf(receiver), attempts > 1 && say('alarms.attempts', { n: attempts }))),
-            outcome !== 'sent' && problem && h('p', {}, prose(problem))));
+        h('td', {}, deliveries.map(delivery)));
+}
+
+function delivery({ receiver, outcome, attempts, problem }) {
+    const tone = TONES[outcome] ?? (problem ? 'warn' : 'waiting');
+    return h('div', { key: receiver, 'data-outcome': outcome },
+        h('p', { class: 'outcome', 'data-health': tone },
+            h('b', {}, sign(tone), named('outcome', outcome === 'waiting' && problem ? 'retried' : outcome)),
+            listed(nameOf(receiver), attempts > 1 && say('alarms.attempts', { n: attempts }))),
+        outcome !== 'sent' && problem && h('p', {}, prose(problem)));
 }
