@@ -2,7 +2,7 @@
 
 import { RANGES, choose, linkTo } from './choices.js';
 import { fold, h } from './dom.js';
-import { eventList, eventsOf } from './events.js';
+import { eventList, pastOf } from './events.js';
 import { accepted, notes, point, problems } from './findings.js';
 import { badge, badness, firstAndFolded, groupedBy, healthOf, isLoss, narrow, problemsOf, sign, switcher } from './parts.js';
 import { picture } from './picture.js';
@@ -94,7 +94,7 @@ function shardChoice({ name, shards }, chosen) {
 
 /** @param past the history, or whether the request for it has failed */
 export function detail(deployment, past, chosen, now) {
-    const events = eventsOf(deployment, past.history);
+    const { events, lanes } = pastOf(deployment, past.history);
     const failover = recentFailover(deployment, now);
     const shard = deployment.shards.find(each => each.name === chosen.shard)?.name ?? null;
     const troubled = shardsOf(deployment).filter(each => each.trouble > 0).map(each => each.name);
@@ -118,7 +118,7 @@ export function detail(deployment, past, chosen, now) {
                 shardChoice(deployment, shard),
                 switcher(say('picture.range'), 'range', RANGES, chosen.range, each => say(`range.${each}`))),
             past.failed && h('p', { key: 'failed', class: 'panel quiet' }, say('picture.failed')),
-            past.history && picture(deployment, past.history, events, troubled, shard),
+            past.history && picture(deployment, past.history, lanes, events, troubled, shard),
             !past.history && !past.failed && h('p', { class: 'panel quiet' }, say('picture.loading'))),
         narrow.matches && [accepted(deployment), notes(deployment)],
         servers(deployment, now),

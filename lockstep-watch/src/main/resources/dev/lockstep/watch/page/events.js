@@ -2,15 +2,24 @@
 
 import { h } from './dom.js';
 import { firstAndFolded, labelOf, table } from './parts.js';
-import { bytes, duration, listed, named, prose, say, time } from './words.js';
+import { bytes, duration, listed, named, say, time } from './words.js';
 
 const UNFOLDED = 6;
 const idOf = event => `${event.at} ${event.kind} ${event.server}`;
 
-/** The newest first. The state's events are fresher than the history's, which reach further back. */
-export function eventsOf(deployment, history) {
+/**
+ * The events, newest first, and the lanes of the picture. The state's events are fresher than the history's, which reach further back.
+ * An earlier run may have known a shard by another key. The servers of its events then tell which shard that is today.
+ */
+export function pastOf(deployment, history) {
     const fresh = new Set(deployment.events.map(idOf));
-    return [...deployment.events, ...(history?.events ?? []).filter(event => !fresh.has(idOf(event)))];
+    const events = [...deployment.events, ...(history?.events ?? []).filter(event => !fresh.has(idOf(event)))];
+    const keys = new Map(deployment.shards.map(({ name }) => [name, name]));
+    for (const { shard, server } of events) {
+        keys.set(shard, keys.get(shard) ?? deployment.shards.find(({ nodes }) => nodes.some(node => node.address === server))?.name);
+    }
+    const renamed = each => ({ ...each, shard: keys.get(each.shard) ?? each.shard });
+    return { events: events.map(renamed), lanes: (history?.nodes ?? []).map(renamed) };
 }
 
 /**
@@ -52,6 +61,6 @@ function row(event, events, deployment) {
         h('td', {}, h('time', { datetime: event.at }, time(event.at))),
         h('td', {},
             whatOf(event),
-            deployment.kind === 'cluster' && event.shard && h('small', {}, ' ', prose(labelOf(deployment, event.shard), false))),
+            deployment.kind === 'cluster' && event.shard && h('small', {}, ' ', labelOf(deployment, event.shard))),
         h('td', {}, costsOf(event, events).map(cost => h('p', {}, cost))));
 }

@@ -20,7 +20,7 @@ export function problems(subject) {
 /** The lost data of all deployments, whichever of them is shown. */
 export function losses(deployments) {
     const heading = (deployment, { shard, since }) =>
-        listed(deployment.name, deployment.kind === 'cluster' && prose(labelOf(deployment, shard), false), time(since));
+        listed(deployment.name, deployment.kind === 'cluster' && labelOf(deployment, shard), time(since));
     const lost = deployments
         .map(deployment => deployment.findings.filter(isLoss).map(finding => ({ ...finding, heading: heading(deployment, finding) })))
         .filter(own => own.length > 0);

@@ -3,7 +3,7 @@
 import { linkTo } from './choices.js';
 import { fold, h } from './dom.js';
 import { isFresh } from './news.js';
-import { named, say } from './words.js';
+import { named, prose, say } from './words.js';
 
 const SIGNS = {
     ok: 'M8 1.5a6.5 6.5 0 1 0 0 13a6.5 6.5 0 0 0 0-13M5.2 8.2l2 2l3.6-4',
@@ -29,7 +29,10 @@ export const isLoss = finding => finding.code === 'data-lost';
 export const acceptedProblemsOf = subject => (subject.accepted ?? []).filter(({ finding }) => finding.severity !== 'note');
 
 /** The name of a shard for people. One that exists no more has only its key. */
-export const labelOf = (deployment, name) => deployment.shards.find(shard => shard.name === name)?.label ?? name;
+export function labelOf(deployment, name) {
+    const shard = deployment.shards.find(each => each.name === name);
+    return shard ? prose(shard.label, false) : say('shard.former', { name });
+}
 
 /** A deployment is not called well before the doctor has checked all of it, nor a copy before it answers and has made its full copy. */
 export function healthOf(subject) {

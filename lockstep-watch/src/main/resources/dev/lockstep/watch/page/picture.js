@@ -3,7 +3,7 @@
 import { curves } from './curves.js';
 import { fold, h } from './dom.js';
 import { firstAndFolded, labelOf, narrow } from './parts.js';
-import { duration, named, prose, say, time, timePart } from './words.js';
+import { duration, named, say, time, timePart } from './words.js';
 
 const STATES = ['primary', 'replica', 'full-copy', 'link-down', 'no-answer'];
 const MINUTE = 60_000;
@@ -26,8 +26,8 @@ export function mark(state) {
  * @param troubled the names of the shards that are in trouble now, the worst first
  * @param only the name of the only shard to show, or null
  */
-export function picture(deployment, history, events, troubled, only) {
-    const recorded = history.nodes.filter(node => node.spans.length > 0);
+export function picture(deployment, history, lanes, events, troubled, only) {
+    const recorded = lanes.filter(node => node.spans.length > 0);
     const nodes = recorded.filter(node => only === null || node.shard === only);
     if (nodes.length === 0) {
         return h('p', { class: 'panel quiet' }, say('picture.empty'));
@@ -38,7 +38,7 @@ export function picture(deployment, history, events, troubled, only) {
     const shards = [...new Set(names.flat())]
         .map(name => ({
             name,
-            label: deployment.kind === 'cluster' && prose(labelOf(deployment, name), false),
+            label: deployment.kind === 'cluster' && labelOf(deployment, name),
             nodes: nodes.filter(node => node.shard === name),
         }))
         .filter(shard => shard.nodes.length > 0);

@@ -69,6 +69,7 @@ export default {
     'servers.title': 'Servers',
     'servers.more': '{n} more shard|{n} more shards',
     'servers.sentinels': 'Sentinels',
+    'shard.former': 'former shard {name}',
     'node.behind': '{lag} behind',
     'node.level': 'not behind',
     'node.for': 'for {duration}',
@@ -175,7 +176,7 @@ export default {
 
     'alarms.title': 'Alarms',
     'alarms.nobody': 'No receiver is set, so watch sends no alarms. --alarm names one.',
-    'alarms.receivers': 'To {names}',
+    'alarms.receivers': 'Receivers: {names}',
     'alarms.command': 'the command',
     'alarms.none': 'There has been no alarm.',
     'alarms.more': '{n} earlier alarm|{n} earlier alarms',

@@ -69,6 +69,7 @@ export default {
     'servers.title': '服务器',
     'servers.more': '其余 {n} 个分片',
     'servers.sentinels': '哨兵',
+    'shard.former': '原分片 {name}',
     'node.behind': '落后 {lag}',
     'node.level': '已追平',
     'node.for': '已持续 {duration}',
