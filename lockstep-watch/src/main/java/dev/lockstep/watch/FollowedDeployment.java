@@ -269,7 +269,10 @@ final class FollowedDeployment {
         History.Span before = history.state(shard.name(), address, state, now);
         boolean same = before.state().equals(state);
         if (state.equals(NodeState.NO_ANSWER)) {
-            if (same && now - before.from() >= PrimaryChanges.BLIP && toldSilent.add(address)) {
+            if (same
+                    && now - before.from() >= PrimaryChanges.BLIP
+                    && toldSilent.add(address)
+                    && !history.wasBefore(address, state)) {
                 history.add(Event.of(before.from(), Event.NO_ANSWER, shard.name(), address));
             }
         } else if (toldSilent.remove(address) && !node.equals(shard.primary())) {

@@ -112,6 +112,15 @@ final class History {
         return before == null ? begun : before;
     }
 
+    /** Whether a node was in this state before its present span too, as it is if watch has restarted. */
+    synchronized boolean wasBefore(String address, String state) {
+        return ended.stream()
+                .filter(span -> span.address.equals(address))
+                .reduce((earlier, later) -> later)
+                .filter(span -> span.state.equals(state))
+                .isPresent();
+    }
+
     /** Since when a node has been in its present state. */
     synchronized long since(String address, long now) {
         Span span = open.get(address);

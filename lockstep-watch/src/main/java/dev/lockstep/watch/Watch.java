@@ -268,12 +268,17 @@ public final class Watch implements AutoCloseable {
                 .max()
                 .orElse(0);
         String version = Objects.requireNonNullElse(Watch.class.getPackage().getImplementationVersion(), "");
+        boolean examined = states.size() + views.size() + folders.size() > 0
+                && states.stream().allMatch(DeploymentState::examined)
+                && views.stream().allMatch(CopyView::examined)
+                && folders.stream().allMatch(BackupView::examined);
         AlarmView sent = alarms.view();
         return new WatchState(
                 1,
                 version,
                 Instant.ofEpochMilli(now),
                 Issue.health(worst),
+                examined,
                 worstFirst(states, DeploymentState::findings),
                 worstFirst(views, CopyView::findings),
                 worstFirst(folders, BackupView::findings),

@@ -69,7 +69,7 @@ final class WatchMeters {
 
     private void add(DeploymentState deployment) {
         Tags tags = Tags.of("name", deployment.name());
-        add(tags, deployment.findings(), deployment.accepted());
+        add(tags, deployment.findings(), deployment.accepted(), deployment.examined());
         gauge("not.checked", tags, deployment.notChecked().size());
         counter("data.losses", tags, deployment.totals().dataLosses());
         counter("failovers", tags, deployment.totals().failovers());
@@ -99,7 +99,7 @@ final class WatchMeters {
 
     private void add(CopyView copy) {
         Tags tags = Tags.of("name", copy.name());
-        add(tags, copy.findings(), copy.accepted());
+        add(tags, copy.findings(), copy.accepted(), copy.examined());
         flag("sync.up", tags, copy.reached());
         CopyState state = copy.state();
         if (state != null && copy.reached()) {
@@ -114,7 +114,7 @@ final class WatchMeters {
 
     private void add(BackupView backup, Instant now) {
         Tags tags = Tags.of("name", backup.name());
-        add(tags, backup.findings(), backup.accepted());
+        add(tags, backup.findings(), backup.accepted(), backup.examined());
         gauge("backup.size.bytes", tags, backup.bytes());
         BackupReport.Upload upload = backup.upload();
         if (upload != null) {
@@ -141,8 +141,9 @@ final class WatchMeters {
         }
     }
 
-    private void add(Tags tags, List<Issue> issues, List<WatchState.Accepted> accepted) {
-        gauge("health", tags, Issue.worst(issues));
+    private void add(Tags tags, List<Issue> issues, List<WatchState.Accepted> accepted, boolean examined) {
+        int worst = Issue.worst(issues);
+        gauge("health", tags, examined || worst > 0 ? (Integer) worst : null);
         issues.forEach(issue -> flag("finding", of(tags, issue), true));
         accepted.forEach(each -> flag("finding.accepted", of(tags, each.finding()), true));
     }

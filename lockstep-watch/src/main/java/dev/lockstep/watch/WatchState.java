@@ -14,6 +14,7 @@ record WatchState(
         String version,
         Instant at,
         String health,
+        boolean examined,
         List<DeploymentState> deployments,
         List<CopyView> copies,
         List<BackupView> backups,
@@ -124,6 +125,11 @@ record WatchState(
             List<Issue> findings,
             List<Accepted> accepted,
             @Nullable CopyState state) {
+
+        /** Whether it has answered, or has been silent long enough for a finding. */
+        boolean examined() {
+            return reached || !findings.isEmpty() || !accepted.isEmpty();
+        }
 
         CopyView with(Verdict verdict) {
             return new CopyView(name, url, verdict.health(), reached, verdict.findings(), verdict.accepted(), state);

@@ -54,7 +54,7 @@ class CopyRulesTest {
         assertThat(lasting(failed)).containsExactly("copy-differs");
         CopyView view = new CopyView("standby", "url", "error", true, issues, List.of(), failed);
         WatchState all = new WatchState(
-                1, "", Instant.EPOCH, "error", List.of(), List.of(view), List.of(), List.of(), List.of());
+                1, "", Instant.EPOCH, "error", true, List.of(), List.of(view), List.of(), List.of(), List.of());
         assertThat(Reply.metrics(registry -> WatchMeters.bind(all, 0, registry)).body())
                 .asString()
                 .doesNotContain("lockstep_verify_different");

@@ -51,8 +51,9 @@ class WatchIT {
             }
             try (Watching watch = new Watching(folder.resolve("history"), settings)) {
                 assertThat(watch.untilDeployment(DeploymentState::examined).events())
-                        .anyMatch(event -> event.kind().equals("no-answer")
-                                && event.server().equals(address));
+                        .filteredOn(event -> event.kind().equals("no-answer")
+                                && event.server().equals(address))
+                        .hasSize(1);
                 assertThat(watch.get("api/v1/history?range=5m&deployment=" + URLEncoder.encode(MARKUP, UTF_8)))
                         .contains("\"replica\"", "\"no-answer\"", "\"primary\"");
                 replica.restart();
@@ -105,6 +106,9 @@ class WatchIT {
             LocalServer server = servers.primary();
             server.kill();
             try (Watching watch = new Watching(folder, all -> all.deployment(null, Deployment.parse(servers.uri())))) {
+                assertThat(watch.get("metrics")).doesNotContainPattern("lockstep_health.* 0\\.0");
+                assertThat(watch.state())
+                        .matches(first -> !first.examined() || first.health().equals("error"));
                 DeploymentState away = watch.untilDeployment(now -> now.health().equals("error"));
                 assertThat(away.reached()).isFalse();
                 assertThat(codes(away.findings())).contains("no-primary");
