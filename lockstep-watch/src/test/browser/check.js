@@ -162,6 +162,8 @@ async function lagAlarmsAndLoss(shop) {
     assert.equal(await page.locator('.lane').count(), sessions.dataNodes.length);
     await page.selectOption('#shard', { index: 1 });
     assert.equal(await page.locator('.lane').count(), sessions.dataNodes.length / 3);
+    await page.goto(page.url().replace('range=5m', 'range=7d'));
+    await until('keys in a step that has not ended', () => page.locator('.curve .line').first().evaluate(line => line.getBBox().width > 5));
     writes.stop();
     await page.close();
     await stop();
@@ -202,7 +204,8 @@ async function behindAProxyWithAToken() {
             return;
         }
         const pass = answer => answer.pipe(response.writeHead(answer.statusCode, answer.headers));
-        get(target + url.replace(/^\/tools\/watch\/?/, ''), { headers: { ...headers, ...changed } }, pass).on('error', () => response.destroy());
+        const path = url.replace(/^\/tools\/watch\/?/, '');
+        get(target + path, { headers: { ...headers, ...changed } }, pass).on('error', () => response.destroy());
     });
     const page = await open(browser, `http://me:${token}@${proxy}/tools/watch`);
     await shows(page, '#copies .badge', 'Not in step yet');

@@ -25,7 +25,11 @@ const highest = values => values.reduce((most, value) => Math.max(most, value), 
 export function curves(history, axis, shard) {
     const choice = `${inChinese()} ${shard}`;
     if (made.get(history)?.choice !== choice) {
-        const data = (history.data ?? []).filter(each => shard === null || each.shard === shard);
+        // A figure of the data has the end of its step, or the present. A lag has the beginning.
+        const beginning = at => (Math.ceil(at / history.stepMillis) - 1) * history.stepMillis;
+        const data = history.data
+            .filter(each => shard === null || each.shard === shard)
+            .map(each => ({ ...each, at: each.at.map(beginning) }));
         const lag = { at: history.lag.map(point => Date.parse(point.at)), millis: history.lag.map(point => point.millis) };
         const all = [
             ...MEASURES.map(measure => curve(measure, data, axis, history.stepMillis)),

@@ -1,4 +1,4 @@
-// One picture of roles, outages, full copies, data and lag over time, and the same in words. Widths are in percent, so it needs no measuring.
+// One picture of roles, outages, data and lag over time, and the same in words. Widths are in percent, so nothing is measured.
 
 import { curves } from './curves.js';
 import { fold, h } from './dom.js';
