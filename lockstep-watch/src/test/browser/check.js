@@ -64,6 +64,16 @@ async function thePrimaryIsKilled(page, primary, writes) {
     return successor;
 }
 
+/** A decision must reach the shell as watch wrote it: still behind its "#", and with each backslash. */
+async function aFixIsCopied(page) {
+    await page.context().grantPermissions(['clipboard-read', 'clipboard-write']);
+    await page.locator('[data-code=replica-down] .shell button').first().click();
+    await shows(page, '.shell button[data-done=copied]');
+    const { deployments } = await (await fetch(new URL('api/v1/state', page.url()))).json();
+    const { cure } = deployments[0].findings.find(finding => finding.code === 'replica-down');
+    assert.equal(await page.evaluate(() => navigator.clipboard.readText()), cure.slice(cure.indexOf('\n# ') + 1));
+}
+
 async function aReplicaDies(page, replica) {
     process.kill(replica.pid, 'SIGKILL');
     await shows(page, '.node[data-state=no-answer]', addressOf(replica));
@@ -240,6 +250,7 @@ async function check() {
     await look(page, shots, 'all-well');
     await aCopyFallsBehind(page, primary);
     const successor = await thePrimaryIsKilled(page, primary, writes);
+    await aFixIsCopied(page);
     await aReplicaDies(page, shop.dataNodes.find(server => server !== primary && server !== successor));
     await namesStayText(shop.sentinels, standby, copyUrl);
     await whatAFailoverKeptIsLost(page, successor);
