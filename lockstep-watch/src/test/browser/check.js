@@ -173,7 +173,9 @@ async function lagAlarmsAndLoss(shop) {
     await page.selectOption('#shard', { index: 1 });
     assert.equal(await page.locator('.lane').count(), sessions.dataNodes.length / 3);
     await page.goto(page.url().replace('range=5m', 'range=7d'));
-    await until('keys in a step that has not ended', () => page.locator('.curve .line').first().evaluate(line => line.getBBox().width > 5));
+    const [fall, flag] = await Promise.all(['.curve .area', '.flags [data-lost] circle'].map(each => page.locator(each).first().evaluate(
+        shape => (shape.tagName === 'circle' ? shape.getAttribute('cx') : shape.getAttribute('d').match(/([\d.]+)(?: |V)97\.0/)[1]))));
+    assert.equal(parseFloat(fall), parseFloat(flag), 'in a long step the keys fall elsewhere than at the loss');
     writes.stop();
     await page.close();
     await stop();

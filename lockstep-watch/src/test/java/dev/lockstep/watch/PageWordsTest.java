@@ -30,6 +30,14 @@ class PageWordsTest {
     }
 
     @Test
+    void each_cause_of_a_loss_has_words() throws IOException {
+        String loss = Files.readString(Path.of("src/main/java/dev/lockstep/watch/Loss.java"));
+
+        assertThat(found("'cause\\.([^']+)'", Files.readString(PAGE.resolve("words-en.js"))))
+                .isEqualTo(found("static final String (?!CODE)\\w+ = \"([a-z-]+)\"", loss));
+    }
+
+    @Test
     void no_script_turns_text_into_markup() throws IOException {
         assertThat(found("((?:inner|outer|Adjacent|set)HTML|document\\.write|DOMParser)", sources(PAGE)))
                 .isEmpty();

@@ -25,11 +25,7 @@ const highest = values => values.reduce((most, value) => Math.max(most, value), 
 export function curves(history, axis, shard) {
     const choice = `${inChinese()} ${shard}`;
     if (made.get(history)?.choice !== choice) {
-        // A figure of the data has the end of its step, or the present. A lag has the beginning.
-        const beginning = at => (Math.ceil(at / history.stepMillis) - 1) * history.stepMillis;
-        const data = history.data
-            .filter(each => shard === null || each.shard === shard)
-            .map(each => ({ ...each, at: each.at.map(beginning) }));
+        const data = history.data.filter(each => shard === null || each.shard === shard).map(each => inSteps(each, history));
         const lag = { at: history.lag.map(point => Date.parse(point.at)), millis: history.lag.map(point => point.millis) };
         const all = [
             ...MEASURES.map(measure => curve(measure, data, axis, history.stepMillis)),
@@ -40,6 +36,16 @@ export function curves(history, axis, shard) {
     return made.get(history).curves;
 }
 
+/**
+ * A row of the data has the end of its step, and is drawn from the beginning. In a step with a loss it is drawn from the loss: keys that
+ * fall before their flag would point to another cause.
+ */
+function inSteps(series, { stepMillis, events }) {
+    const losses = events.filter(event => event.kind === 'data-lost' && event.shard === series.shard).map(event => Date.parse(event.at));
+    const at = series.at.map(end => (Math.ceil(end / stepMillis) - 1) * stepMillis);
+    return { ...series, at, from: at.map(begin => losses.findLast(loss => loss >= begin && loss < begin + stepMillis) ?? begin) };
+}
+
 function curve({ name, column, limit, least, words }, series, axis, step) {
     const peak = highest(series.map(each => highest(each[column])));
     if (peak < 0) {
@@ -47,7 +53,7 @@ function curve({ name, column, limit, least, words }, series, axis, step) {
     }
     const most = limit ? highest(series.map(each => highest(each[limit]))) : 0;
     const top = Math.max(least, peak, most);
-    const path = (values, lowest) => series.flatMap(each => stretches(each.at, each[values], lowest, step, axis, top));
+    const path = (values, lowest) => series.flatMap(each => stretches(each, each[values], lowest, step, axis, top));
     const lines = path(column, 0);
     const leader = series.find(each => each[column].includes(peak));
     return {
@@ -65,7 +71,7 @@ function curve({ name, column, limit, least, words }, series, axis, step) {
 }
 
 /** A stair for each stretch of steps that have a value. A time without one stays empty, since it is not known to be 0. */
-function stretches(times, values, lowest, step, axis, top) {
+function stretches({ at: times, from = times }, values, lowest, step, axis, top) {
     const x = at => axis.x(at).toFixed(2);
     const all = [];
     let end = -Infinity;
@@ -74,10 +80,10 @@ function stretches(times, values, lowest, step, axis, top) {
             const y = (97 - (90 * values[index]) / top).toFixed(1);
             // Watch looks once a second, so a step of a second is skipped now and then.
             if (at - end > (step > 1000 ? 0 : step)) {
-                all.push({ left: x(at), d: `M${x(at)} ${y}` });
+                all.push({ left: x(from[index]), d: `M${x(from[index])} ${y}` });
             }
             end = at + step;
-            all.at(-1).d += `V${y}H${x(end)}`;
+            all.at(-1).d += `${from[index] > at ? `H${x(from[index])}` : ''}V${y}H${x(end)}`;
         }
     });
     return all;

@@ -130,6 +130,7 @@ export default {
     'cause.flush': 'it was flushed',
     'cause.restart': 'it restarted with less data',
     'cause.failover': 'it took over with less data',
+    'cause.slots': 'its slots went to other shards without their keys',
     'cause.unseen': 'watch did not see how',
     'cost.keys': '{n} key before, {after} after|{n} keys before, {after} after',
     'cost.outage': '{duration} without writes',

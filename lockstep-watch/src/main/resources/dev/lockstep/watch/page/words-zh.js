@@ -130,6 +130,7 @@ export default {
     'cause.flush': '它被清空了',
     'cause.restart': '它重启后数据变少了',
     'cause.failover': '它接管时数据不全',
+    'cause.slots': '它的槽位转给了其他分片，键却没有迁过去',
     'cause.unseen': 'watch 没有看到经过',
     'cost.keys': '之前 {n} 个键，之后 {after} 个',
     'cost.outage': '写入中断 {duration}',

@@ -119,6 +119,10 @@ The handshake timed out after {} ms
     {1} 副本 {2}
 + {} ({})
     {1}（{2}）
+Currently not connected
+    当前没有连接
++ Commands are rejected
+    命令被拒绝
 not asked yet
     尚未询问
 from here, its address leads to another server with other data

@@ -241,4 +241,10 @@ Else this finding stays for a day
     否则这条结果会保留一天
 If you have removed it, start watch with --accept {}
     如果是你移除了它，请在启动 watch 时加上 --accept {1}
+it restarted from its snapshot at {}, and does not show whether it had saved its last changes
+    它在 {1} 从快照重启，无法看出最后的修改是否已保存
+no primary answers: {}, {}
+    没有主节点响应：{1}，{2}
+the slots of primary {} went to other shards without their keys
+    主节点 {1} 的槽位转给了其他分片，键却没有迁过去
 `;
