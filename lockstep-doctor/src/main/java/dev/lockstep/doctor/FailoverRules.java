@@ -82,6 +82,7 @@ final class FailoverRules {
                                             "To replace its copy of " + info.primary()
                                                     + ", which then has one replica fewer",
                                             Promotion.addressed(facts, Promotion.follow(replica, primary.address())))
+                                    .then(Promotion.KEEP_ROLES)
                                     .toString());
                 }
             }

@@ -129,6 +129,6 @@ final class OutageCures {
         replicas.stream()
                 .filter(other -> !other.equals(best))
                 .forEach(other -> lines.then(Promotion.follow(other, best.address())));
-        return Promotion.addressed(facts, lines.toString());
+        return Promotion.addressed(facts, lines.then(Promotion.KEEP_ROLES).toString());
     }
 }

@@ -9,6 +9,9 @@ import java.util.stream.Collectors;
 /** Lines that make a server the primary of a group by hand. */
 final class Promotion {
 
+    static final String KEEP_ROLES =
+            "Then keep the new roles as said below, or a restart brings an old role back, and older data may win";
+
     private Promotion() {}
 
     /** Makes choices of commands that give servers an address, if the URI translates addresses: servers may not reach it. */

@@ -21,8 +21,9 @@ record RivalPrimaries(ObservedFacts facts, List<Server> all) {
             if (all.stream().allMatch(other -> other.equals(winner) || hasNothingBeyond(other, winner))) {
                 return new Cure()
                         .then("Server " + winner.where() + " has " + keys(winner)
-                                + ", and the others have nothing that it lacks:")
-                        .then(makePrimary(winner))
+                                + ", and the others have nothing that it lacks")
+                        .choice("To make it the only primary", makePrimary(winner))
+                        .then(Promotion.KEEP_ROLES)
                         .toString();
             }
         }
@@ -66,7 +67,7 @@ record RivalPrimaries(ObservedFacts facts, List<Server> all) {
             cure.choice(
                     "To keep " + winner.where() + " with " + keys(winner) + ", and lose " + lost, makePrimary(winner));
         }
-        return cure.toString();
+        return cure.then(Promotion.KEEP_ROLES).toString();
     }
 
     /** The sentinels first: they would turn the winner into a replica of the server that they name. */

@@ -10,7 +10,6 @@ import dev.lockstep.topology.internal.Keyspace;
 import java.util.List;
 import java.util.Locale;
 import java.util.Map;
-import java.util.Optional;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -141,67 +140,21 @@ record Server(
         return cli.at(address(), command);
     }
 
-    /** A line for a shell that changes a setting of this server, and keeps the change over a restart. */
+    /** A line for a shell that changes a setting of this server, and the step that keeps the change over a restart. */
     String set(String name, String value) {
         String command = "CONFIG SET " + name + " " + RedisCli.quoted(value);
         // With -e a refusal ends the line, which would else wait in vain.
         return name.equals(TargetSettings.APPENDS)
-                ? keepingOnceAppended(line("-e " + command))
+                ? line("-e " + command) + " && " + Keeping.untilAppended(this) + "\n" + Keeping.step(this, true)
                 : keeping(line(command));
     }
 
-    /** A line that changes this server, with what keeps the change over a restart, or the warning that nothing does. */
+    /** A line that changes this server, and the step that keeps the change over a restart. */
     String keeping(String change) {
-        boolean busy = info.is("aof_rewrite_in_progress", "1") || info.is("aof_rewrite_scheduled", "1");
-        return busy ? keepingOnceAppended(change) : rewriting(change);
+        return change + "\n" + Keeping.step(this, false);
     }
 
-    /**
-     * A server whose file says appendonly yes before its first append-only file is whole starts empty, even beside a snapshot. The wait
-     * has no limit, since any later line may rewrite the file too.
-     */
-    private String keepingOnceAppended(String change) {
-        return "This waits until " + where()
-                + " has written its append-only file. If it does not end, press Ctrl-C and read the log:\n"
-                + rewriting(
-                        change + " && until " + line("INFO persistence")
-                                + " | grep -cE '^(loading|aof_rewrite_in_progress|aof_rewrite_scheduled):0' | grep -qx 3; do sleep 1; done");
-    }
-
-    private String rewriting(String change) {
-        if (info.is("config_file", "")) {
-            return change + "\nServer " + where()
-                    + " has no configuration file: after that, make this change in its start command too, or a restart undoes it";
-        }
-        String byHand = "After that, make this change in the file of " + where() + " too, or a restart undoes it. ";
-        if (!equipment.usersWithQuotes().isEmpty() && writesUsersToItsFile()) {
-            return change + "\n" + byHand + "After CONFIG REWRITE it would not start, since a user of it has a quote";
-        }
-        String rewrite = line("CONFIG REWRITE");
-        return harmOfRewrite()
-                .map(harm -> new Cure()
-                        .then(change)
-                        .choice(byHand + "Or have the server rewrite its file, " + harm, rewrite)
-                        .toString())
-                .orElse(change + " && " + rewrite);
-    }
-
-    /** A rewrite copies into the file what came from elsewhere, and a server refuses to start with a module or a user twice. */
-    private Optional<String> harmOfRewrite() {
-        String twice = "which keeps it from starting if its start command or an included file names ";
-        if (equipment.loadsModules()) {
-            return Optional.of(twice + "a module");
-        }
-        if (writesUsersToItsFile()
-                && equipment.mayDeclareUsers(!settings.text("requirepass").isEmpty())) {
-            return Optional.of(twice + "a user");
-        }
-        return info.is("redis_version", "7.0.0")
-                ? Optional.of("which in this release drops its lines include and rename-command")
-                : Optional.empty();
-    }
-
-    private boolean writesUsersToItsFile() {
+    boolean writesUsersToItsFile() {
         return settings.text("aclfile").isEmpty() && !info.is("config_file", "");
     }
 

@@ -11,8 +11,14 @@ record TargetSettings(ShardServers shard) {
     static final String OTHER_NEED =
             "To change how many replicas a write needs, also after missing ones are back. With fewer, a failure loses more; with more, writes are refused sooner";
 
-    /** The settings that only a person may change, each with what is at stake. */
+    /**
+     * The settings that only a person may change, each with what is at stake. Unless it is kept, appendonly would end the finding and
+     * leave the danger.
+     */
     private static final Map<String, String> CHOICES = Map.of(
+            APPENDS,
+            "Each line waits until the append-only file is whole. If it does not end, press Ctrl-C and read the log. To turn that file"
+                    + " on, which a restart ignores unless you also keep the change as said below",
             NEEDED_REPLICAS,
             OTHER_NEED,
             "maxmemory-policy",

@@ -8,6 +8,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.topology.Deployment.Mode;
+import dev.lockstep.topology.ShellText;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Duration;
@@ -47,7 +48,7 @@ class CuresIT {
 
     /** What an operator would choose for these troubles. */
     private static final Pattern CHOSEN =
-            Pattern.compile("SET (maxmemory|min-replicas-to-write) |--cluster fix|^[^&]* CONFIG REWRITE$");
+            Pattern.compile("SET (maxmemory|min-replicas-to-write|appendonly) |--cluster fix| CONFIG REWRITE$");
 
     @TempDir
     Path folder;
@@ -180,6 +181,8 @@ class CuresIT {
     private static void paste(Report report, Shell shell, List<LocalServer> answering) {
         for (Finding finding : report.findings()) {
             List<?> before = answering.stream().map(CuresIT::limits).toList();
+            assertThat(finding.cure().lines().filter(ShellText::isCommand))
+                    .noneMatch(line -> line.matches(".*(CONFIG REWRITE|REPLICAOF|SET appendonly).*"));
             shell.paste(finding.cure());
             assertThat(answering.stream().map(CuresIT::limits).toList())
                     .as(finding.cure())

@@ -11,6 +11,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import java.io.IOException;
+import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -55,7 +56,7 @@ class DeathsIT {
             primary.command("CONFIG", "RESETSTAT");
 
             CompletableFuture<Void> pasted =
-                    CompletableFuture.runAsync(() -> shell.paste(cure), task -> new Thread(task).start());
+                    CompletableFuture.runAsync(() -> shell.chooseInVain(cure), task -> new Thread(task).start());
             await().atMost(BOUND).until(() -> "yes".equals(setting(primary, "appendonly")));
             await().atMost(BOUND).until(() -> pasted.isDone() || primary.calls("info") > 2);
             List<ProcessHandle> writers =
@@ -84,6 +85,26 @@ class DeathsIT {
             assertThat(setting(server, "repl-timeout")).isEqualTo("60");
             server.restartEmpty(arguments);
             assertThat(server.command("PING")).isEqualTo("PONG");
+        }
+    }
+
+    @Test
+    void with_a_file_that_only_its_owner_knows() throws IOException {
+        try (LocalDeployment alone = SET_UP.start(LocalRedis.standalone(), folder)) {
+            LocalServer server = alone.primary();
+            Path file = Path.of(String.valueOf(server.command("INFO", "server"))
+                    .replaceAll("(?s).*config_file:([^\r\n]*).*", "$1"));
+            String before = Files.readString(file);
+            set(server, "repl-ping-replica-period", "70");
+            String cure = awaitFinding(alone.uri(), "replication-timeout-short").cure();
+
+            shell.paste(cure);
+            assertThat(setting(server, "repl-timeout")).isEqualTo("210");
+            assertThat(file).hasContent(before);
+
+            shell.choose(cure);
+            server.restart();
+            assertThat(setting(server, "repl-timeout")).isEqualTo("210");
         }
     }
 

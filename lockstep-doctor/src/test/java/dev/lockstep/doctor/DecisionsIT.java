@@ -67,7 +67,7 @@ class DecisionsIT extends InEachSetUp {
                     .toList();
 
             String uri = setUp.uri(first).replace(sentinels.get(0), String.join(",", sentinels));
-            shell.paste(awaitFinding(uri, "wrong-role").cure());
+            shell.choose(awaitFinding(uri, "wrong-role").cure());
 
             pods.forEach(pod -> awaitNamed(pod, holder));
             awaitFollowing(nodes.get(0), holder);

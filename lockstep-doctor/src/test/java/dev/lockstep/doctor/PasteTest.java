@@ -17,7 +17,9 @@ class PasteTest {
     }
 
     private static List<String> offered(Given given) {
-        return shortened(lines(given).filter(ShellText::isDecision).map(ShellText::commandOf));
+        return shortened(lines(given)
+                .filter(line -> ShellText.isDecision(line) && !line.endsWith("REWRITE"))
+                .map(ShellText::commandOf));
     }
 
     private static Stream<String> lines(Given given) {
@@ -48,8 +50,8 @@ class PasteTest {
                         info("maxmemory", "1000", "maxmemory_policy", "noeviction", "used_memory", "1500"),
                         settings("appendonly", "no", "maxmemory", "1000"))
                 .replica(info(), settings("maxmemory", "1200"));
-        assertThat(pasted(given)).containsExactly("1 CONFIG SET appendonly yes");
-        assertThat(offered(given)).contains("1 CONFIG SET maxmemory 3000", "2 CONFIG SET maxmemory 3000");
+        assertThat(pasted(given)).isEmpty();
+        assertThat(offered(given)).doesNotContain("2 CONFIG SET appendonly no").contains("1 CONFIG SET appendonly yes", "1 CONFIG SET maxmemory 3000", "2 CONFIG SET maxmemory 3000");
     }
 
     @Test
@@ -63,16 +65,17 @@ class PasteTest {
     }
 
     @Test
-    void a_server_with_a_module_rewrites_its_file_only_by_choice() {
-        for (String module : List.of("search", "vectorset")) {
-            Given given = Given.group()
-                    .primary(info(), settings())
-                    .replica(info("module", "name=" + module + ",ver=1"), settings("replica-read-only", "no"));
-            assertThat(offered(given).contains("2 CONFIG REWRITE")).as(module).isEqualTo(module.equals("search"));
-            assertThat(lines(given).filter(ShellText::isCommand).anyMatch(line -> line.endsWith("REWRITE")))
-                    .as(module)
-                    .isEqualTo(module.equals("vectorset"));
-        }
+    void a_file_is_rewritten_only_by_choice_and_once_after_all_changes() {
+        Given given = Given.group()
+                .primary(info(), settings("timeout", "9", "maxmemory-policy", "allkeys-lru"))
+                .replica(info(), settings("timeout", "0", "appendonly", "no"));
+        List<String> cure = given.cure("settings-differ").lines().toList();
+        assertThat(pasted(given)).containsExactly("2 CONFIG SET timeout 9");
+        assertThat(cure)
+                .filteredOn(line -> line.contains("REWRITE"))
+                .containsExactly(cure.get(cure.size() - 1))
+                .allMatch(line -> ShellText.isDecision(line) && line.startsWith("# eval until "));
+        assertThat(cure.get(cure.size() - 2)).contains("10.0.0.2:6379", "requirepass", "does not start");
     }
 
     @Test
@@ -80,7 +83,7 @@ class PasteTest {
         Given given = Given.group()
                 .primary(info(), settings())
                 .replica(info("aof_rewrite_in_progress", "1"), settings("replica-read-only", "no"));
-        assertThat(given.cure("replica-writable")).containsSubsequence("until ", "done && ", "REWRITE");
+        assertThat(given.cure("replica-writable")).containsSubsequence("# eval until ", "done ", "REWRITE");
     }
 
     @Test
@@ -117,7 +120,7 @@ class PasteTest {
     void a_larger_backlog_is_a_choice_where_it_counts_towards_a_limit() {
         Fields small = settings("repl-backlog-size", "1048576", "maxmemory", "64000000");
         Given given = Given.group().primary(info(), small, 1_000_000);
-        assertThat(given.cure("backlog-small")).contains("counts towards maxmemory", "\n# eval redis-cli");
+        assertThat(given.cure("backlog-small")).contains("counts towards maxmemory", "\n# redis-cli");
     }
 
     @Test
@@ -126,12 +129,12 @@ class PasteTest {
                 .primary(info(), settings())
                 .replica(info("config_file", ""), settings("replica-read-only", "no"));
         assertThat(given.cure("replica-writable"))
-                .contains("a restart undoes it")
+                .contains("A restart undoes", "its start command")
                 .doesNotContain("REWRITE");
     }
 
     @Test
-    void a_former_primary_follows_without_a_decision_only_if_its_successor_has_all_its_writes() {
+    void a_former_primary_is_said_to_lose_nothing_only_if_its_successor_has_all_its_writes() {
         for (String offset : List.of("900", "901")) {
             Given given = Given.group()
                     .primary(
@@ -148,7 +151,10 @@ class PasteTest {
                                     "master_repl_offset",
                                     offset),
                             settings());
-            assertThat(pasted(given).contains("2 REPLICAOF 10.0.0.1 6379")).isEqualTo(offset.equals("900"));
+            assertThat(pasted(given)).noneMatch(line -> line.contains("REPLICAOF"));
+            assertThat(offered(given)).contains("2 REPLICAOF 10.0.0.1 6379");
+            assertThat(given.cure("wrong-role").contains("nothing that it lacks")).isEqualTo(offset.equals("900"));
+            assertThat(given.cure("wrong-role")).contains(Promotion.KEEP_ROLES);
         }
     }
 
