@@ -31,7 +31,8 @@ public final class SecretFile {
      * A file that is not read yet.
      *
      * @param option what named the file, for messages
-     * @param otherWay for messages, how else to give a secret that a file cannot hold: what follows "give it"
+     * @param otherWay for messages, how else to give a secret that a file cannot hold: what follows "give it". Empty if
+     *     there is no other way
      */
     public SecretFile(String option, Path file, String otherWay) {
         this.option = option;
@@ -98,8 +99,11 @@ public final class SecretFile {
         }
         char last = secret.charAt(secret.length() - 1);
         if (Character.isWhitespace(last) || Character.isSpaceChar(last)) {
-            throw bad("has a blank at the end of its first line; remove it, or if the password really ends so, give it "
-                    + otherWay);
+            throw bad(
+                    otherWay.isEmpty()
+                            ? "has a blank at the end of its first line; remove it"
+                            : "has a blank at the end of its first line; remove it, or if the password really ends so, give it "
+                                    + otherWay);
         }
         return secret;
     }

@@ -116,7 +116,7 @@ final class AlarmAddress implements AlarmReceiver {
                     + " has another form. Expected file:PATH or env:NAME, which keep it out of the process list");
         }
         Path path = TypedPath.of(text.substring("file:".length()));
-        SecretFile file = new SecretFile(option, path, "as env:NAME");
+        SecretFile file = new SecretFile(option, path, "");
         String first = file.read();
         return Files.isRegularFile(path) ? file::read : () -> first; // a shell's <(command) can be read only once
     }

@@ -33,17 +33,17 @@ final class Http {
         try {
             URI uri = new URI(text.strip());
             boolean isHttp = "http".equalsIgnoreCase(uri.getScheme()) || "https".equalsIgnoreCase(uri.getScheme());
-            if (isHttp
-                    && uri.getPort() <= Access.LAST_PORT
-                    && uri.getRawAuthority() != null
-                    && !uri.getRawAuthority().contains("@")) {
+            if (isHttp && uri.getPort() <= Access.LAST_PORT && uri.getRawAuthority() != null) {
+                if (uri.getRawAuthority().contains("@")) {
+                    throw new IllegalArgumentException(what + " is malformed. Expected no user before its host");
+                }
                 return uri;
             }
         } catch (URISyntaxException malformed) {
             // refused below
         }
         throw new IllegalArgumentException(
-                what + " is malformed. Expected http://HOST:PORT or https://HOST/PATH, without a user or spaces");
+                what + " is malformed. Expected http://HOST:PORT or https://HOST/PATH, without spaces");
     }
 
     /** Asks for a body, and reads at most its first {@link #LONGEST_BODY} bytes. The body is empty unless the status is 200. */

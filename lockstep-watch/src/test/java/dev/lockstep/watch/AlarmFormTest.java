@@ -160,6 +160,8 @@ class AlarmFormTest {
         assertThat(service.last().uri()).hasPath("/new");
         assertThat(service.last().headers().getFirst("Authorization")).isEqualTo("Basic bWU6cEBzcys=");
         assertThat(service.last().headers().getFirst("X-Token")).isEqualTo("t0ps3cret");
+        Files.writeString(file, service.url("/new") + " \n");
+        assertThatThrownBy(() -> address.deliver(ONE, NOW)).hasMessageEndingWith("its first line; remove it");
         Files.delete(file);
         assertThatThrownBy(() -> address.deliver(ONE, NOW))
                 .isInstanceOf(NotTaken.class)
@@ -170,6 +172,7 @@ class AlarmFormTest {
     @CsvSource(delimiter = '|', textBlock = """
             http://127.0.0.1:1/?key=t0ps3cret                 | begins with no form
             slack=127.0.0.1/t0ps3cret                         | malformed
+            slack=http://me:t0ps3cret@127.0.0.1:1/a b         | PATH, without spaces
             slack=env:UNSET                                   | is not set
             slack=http://127.0.0.1:1/,secret=env:KEY          | only header=
             feishu=http://127.0.0.1:1/,secrets=env:KEY        | one secret=
