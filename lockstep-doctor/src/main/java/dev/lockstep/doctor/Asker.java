@@ -205,6 +205,7 @@ final class Asker {
                         cli,
                         new Answers(where, talk.refused()),
                         info.join(),
+                        Fields.NONE,
                         settings.join(),
                         equipment.join(),
                         text.join().isEmpty() ? Rights.UNKNOWN : Rights.of(watcher.deployment(), users.join()),

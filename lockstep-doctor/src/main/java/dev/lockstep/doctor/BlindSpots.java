@@ -1,5 +1,6 @@
 package dev.lockstep.doctor;
 
+import dev.lockstep.topology.ReplicationInfo;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -23,6 +24,7 @@ final class BlindSpots {
 
     /** These ask the replicas themselves. */
     private static final Set<String> OF_REPLICAS = Set.of(
+            "replica-lacks-keys",
             "passwords-differ",
             "users-differ",
             "modules-differ",
@@ -97,11 +99,24 @@ final class BlindSpots {
                 && facts.tried().spread().contains(primary.address())) {
             reasons.put(primary.where().name(), "a login at this address may reach any of several servers");
         }
+        if (code.equals("replica-down")) {
+            shard.replicas().forEach(replica -> ofChain(facts, replica, reasons));
+        }
         if (OF_REPLICAS.contains(code)) {
             shard.replicas()
                     .forEach(replica -> facts.hidden(shard, replica)
                             .ifPresent(hidden -> reasons.put(replica.where().name(), hidden.explanation())));
         }
+    }
+
+    /** Only the replicas of a primary are members, so nobody misses one of these. */
+    private static void ofChain(ObservedFacts facts, Server replica, Map<String, String> reasons) {
+        replica.attached().stream()
+                .map(ReplicationInfo.AttachedReplica::address)
+                .filter(address -> facts.servers().map(Server::address).noneMatch(address::equals))
+                .forEach(address -> reasons.put(
+                        address.toString(),
+                        "it replicates from " + replica.where() + ", and the replicas of a replica are not examined"));
     }
 
     private static void ofService(String code, ObservedFacts facts, Server primary, Map<String, String> reasons) {

@@ -130,7 +130,8 @@ record Rule(String code, boolean passing, boolean settles, Set<Question> needs, 
         }
 
         void add(Severity severity, Place where, String seen, String matters, String cure) {
-            findings.add(new Finding(code, severity, where.name(), where.shard(), where.server(), seen, matters, Keeping.last(cure)));
+            findings.add(new Finding(
+                    code, severity, where.name(), where.shard(), where.server(), seen, matters, Keeping.last(cure)));
         }
     }
 }

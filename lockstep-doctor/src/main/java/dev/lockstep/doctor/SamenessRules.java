@@ -27,7 +27,11 @@ final class SamenessRules {
     /** A setting that a server takes only when it starts. */
     private static final String AT_START = "databases";
 
+    /** Fewer keys come and go between two answers. */
+    private static final long MANY_KEYS = 100;
+
     static final List<Rule> ALL = List.of(
+            Rule.of("replica-lacks-keys", Set.of(INFO), SamenessRules::keys),
             Rule.of("passwords-differ", Set.of(SETTINGS), SamenessRules::passwords),
             Rule.of("users-differ", Set.of(INFO, USERS), SamenessRules::users),
             Rule.of("modules-differ", Set.of(INFO), SamenessRules::modules),
@@ -108,6 +112,37 @@ final class SamenessRules {
                 shard.replicas().forEach(replica -> withItsPrimary.accept(primary, replica));
             }
         }
+    }
+
+    /**
+     * Servers answer at different moments, and a bulk load or a flush may lie between them. So the replica must have applied what the
+     * primary had at the earlier look, and lack the keys at both looks.
+     */
+    private static void keys(ObservedFacts facts, Notes notes) {
+        eachReplica(facts, (primary, replica) -> {
+            long expected = Math.min(primary.keys(), Server.keysIn(primary.earlier()));
+            long most = Math.max(replica.keys(), Server.keysIn(replica.earlier()));
+            boolean inStep = primary.isPrimary()
+                    && follows(replica.earlier(), primary.earlier())
+                    && follows(replica.info(), primary.earlier())
+                    && replica.info().number("master_repl_offset", -1)
+                            >= primary.earlier().number("master_repl_offset", Long.MAX_VALUE);
+            if (inStep && 2 * most < expected && expected - most >= MANY_KEYS) {
+                notes.warn(
+                        replica.where(),
+                        "replica " + replica.where() + " is in step by its offset, but has only " + replica.keys()
+                                + " of the " + primary.keys() + " keys of " + primary.where(),
+                        "Replication does not bring them back. If it takes over, they are lost on all servers",
+                        "Have it take a full copy: while its primary runs, stop it, move its snapshot and its append-only files away,"
+                                + " and start it again");
+            }
+        });
+    }
+
+    private static boolean follows(Fields replica, Fields primary) {
+        return replica.is("master_link_status", "up")
+                && replica.is("loading", "0")
+                && replica.is("master_replid", primary.text("master_replid"));
     }
 
     private static void users(ObservedFacts facts, Notes notes) {

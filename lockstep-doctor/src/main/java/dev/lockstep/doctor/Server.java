@@ -19,6 +19,7 @@ import org.jspecify.annotations.Nullable;
  * @param node as the topology has it
  * @param cli for lines that people type
  * @param info its {@code INFO}
+ * @param earlier its {@code INFO} of about a second before; empty after only one look
  * @param settings its {@code CONFIG GET *}
  * @param libraries the code of its functions, by the name of the library; only in a cluster
  * @param written how many bytes a second it writes to its replication stream
@@ -32,6 +33,7 @@ record Server(
         RedisCli cli,
         Answers answers,
         Fields info,
+        Fields earlier,
         Fields settings,
         Equipment equipment,
         Rights rights,
@@ -52,6 +54,7 @@ record Server(
                 node,
                 cli,
                 nothing,
+                Fields.NONE,
                 Fields.NONE,
                 Fields.NONE,
                 none,
@@ -76,6 +79,7 @@ record Server(
                 cli,
                 answers,
                 info,
+                before == null ? Fields.NONE : before.info,
                 settings,
                 equipment,
                 rights,
@@ -129,6 +133,10 @@ record Server(
 
     /** How many keys it has in all databases; -1 if that is not known. */
     long keys() {
+        return keysIn(info);
+    }
+
+    static long keysIn(Fields info) {
         if (!info.is("loading", "0")) {
             return -1;
         }

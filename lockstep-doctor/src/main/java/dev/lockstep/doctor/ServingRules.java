@@ -11,6 +11,7 @@ import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.Keyspace;
 import java.util.Comparator;
 import java.util.List;
+import java.util.Optional;
 import java.util.Set;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
@@ -76,12 +77,18 @@ final class ServingRules {
             String why = primary == null
                     ? ""
                     : ": " + primary.address() + ", " + primary.node().problem();
+            // Until it has its data it shows a history of its own, and so does not count as the primary.
+            Optional<Server> loading = shard.all()
+                    .filter(server -> server.isPrimary() && server.info().is("loading", "1"))
+                    .findFirst();
             notes.add(
                     empty ? Severity.WARN : Severity.ERROR, // without slots it has no keys either
                     primary == null ? shard.where() : primary.where(),
-                    "no primary answers" + whose + why,
+                    loading.map(server -> server.where() + " is loading its data, so no primary serves" + whose)
+                            .orElse("no primary answers" + whose + why),
                     empty ? "No key is concerned" : matters,
-                    OutageCures.ofPrimary(facts, shard)
+                    loading.map(server -> WriteCheck.AWAIT_LOADING)
+                            .or(() -> OutageCures.ofPrimary(facts, shard))
                             .orElse("Start it, or see why no replica takes over: the other findings may say it"));
         }
     }

@@ -10,6 +10,7 @@ import java.util.stream.Stream;
 /** Whether a server takes writes as a primary, according to its INFO and settings: no write is tried. */
 record WriteCheck(Server server, TargetSettings targets) {
 
+    static final String AWAIT_LOADING = "Wait until it has read it";
     static final String EVICT = "Or, if it is only a cache, let it delete any key to make room";
 
     private static final String STOPS_WITHOUT_SAVES = "stop-writes-on-bgsave-error";
@@ -77,7 +78,7 @@ record WriteCheck(Server server, TargetSettings targets) {
                     new Refusal("MISCONF: it cannot write its append-only file (" + APPENDED + ":err)", saveAgain()));
         }
         if (info.is("loading", "1")) {
-            refusals.add(new Refusal("LOADING: it is reading its data from disk", "Wait until it has read it"));
+            refusals.add(new Refusal("LOADING: it is reading its data from disk", AWAIT_LOADING));
         }
         return refusals;
     }

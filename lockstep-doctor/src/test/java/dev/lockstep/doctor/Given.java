@@ -104,6 +104,7 @@ final class Given {
                 cli,
                 answers(node),
                 info,
+                Fields.NONE,
                 settings,
                 equipment,
                 Rights.CHANGES,

@@ -51,7 +51,9 @@ class PasteTest {
                         settings("appendonly", "no", "maxmemory", "1000"))
                 .replica(info(), settings("maxmemory", "1200"));
         assertThat(pasted(given)).isEmpty();
-        assertThat(offered(given)).doesNotContain("2 CONFIG SET appendonly no").contains("1 CONFIG SET appendonly yes", "1 CONFIG SET maxmemory 3000", "2 CONFIG SET maxmemory 3000");
+        assertThat(offered(given))
+                .doesNotContain("2 CONFIG SET appendonly no")
+                .contains("1 CONFIG SET appendonly yes", "1 CONFIG SET maxmemory 3000", "2 CONFIG SET maxmemory 3000");
     }
 
     @Test
@@ -153,7 +155,8 @@ class PasteTest {
                             settings());
             assertThat(pasted(given)).noneMatch(line -> line.contains("REPLICAOF"));
             assertThat(offered(given)).contains("2 REPLICAOF 10.0.0.1 6379");
-            assertThat(given.cure("wrong-role").contains("nothing that it lacks")).isEqualTo(offset.equals("900"));
+            assertThat(given.cure("wrong-role").contains("nothing that it lacks"))
+                    .isEqualTo(offset.equals("900"));
             assertThat(given.cure("wrong-role")).contains(Promotion.KEEP_ROLES);
         }
     }

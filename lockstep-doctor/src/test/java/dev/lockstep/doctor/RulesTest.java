@@ -17,6 +17,13 @@ class RulesTest {
     }
 
     @Test
+    void a_primary_that_loads_its_data_is_said_to() {
+        Given given = Given.group().replica(info("role", "master", "loading", "1"), settings());
+        assertThat(given.seen()).contains("10.0.0.2:6379 is loading its data, so no primary serves");
+        assertThat(given.cure("no-primary")).startsWith("Wait");
+    }
+
+    @Test
     void a_group_that_is_well_has_no_findings_but_notes() {
         assertThat(group(info(), settings())
                         .sentinel("")

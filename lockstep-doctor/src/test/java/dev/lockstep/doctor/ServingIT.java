@@ -74,6 +74,31 @@ class ServingIT {
     }
 
     @Test
+    void a_replica_that_was_flushed_and_a_replica_of_it() {
+        try (LocalDeployment pair = LocalRedis.standalone().replicas(1).start();
+                LocalDeployment further = LocalRedis.standalone().start()) {
+            LocalServer replica = pair.replicas().get(0);
+            pair.primary().command("EVAL", "for i = 1, 500 do redis.call('SET', i, i) end", "0");
+            Patient.awaitFollowing(replica, pair.primary());
+            further.primary().command("REPLICAOF", replica.host(), Integer.toString(replica.port()));
+            Patient.awaitFollowing(further.primary(), replica);
+            Patient.set(replica, "replica-read-only", "no");
+            replica.command("FLUSHALL");
+
+            Report report = Patient.examine(pair.uri());
+
+            assertThat(Patient.codes(report)).contains("replica-lacks-keys");
+            assertThat(report.notChecked())
+                    .filteredOn(rule -> rule.code().equals("replica-down"))
+                    .singleElement()
+                    .satisfies(rule -> assertThat(rule.where())
+                            .endsWith(":" + further.primary().port()));
+            replica.restartEmpty();
+            Patient.awaitFollowing(replica, pair.primary());
+        }
+    }
+
+    @Test
     void slots_that_nobody_has() {
         try (LocalDeployment cluster = LocalRedis.cluster().replicas(0).start()) {
             cluster.dataNodes().forEach(node -> node.command("CLUSTER", "DELSLOTS", "8"));
