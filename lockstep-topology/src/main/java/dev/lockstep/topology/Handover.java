@@ -274,10 +274,16 @@ final class Handover {
                 group.name(), group.primary(), to, gap, cut, info.position().history(), remarks);
     }
 
-    /** Keeps the old primary a replica over a restart. Sentinels do the same. */
+    /** Keeps the old primary a replica over a restart. Without that it starts as a primary that no sentinel names, as after a death. */
     private void rewrite() {
         try {
-            old.ask("CONFIG", "REWRITE");
+            RewriteRisk.at(old)
+                    .ifPresentOrElse(
+                            risk -> run.warn("The file of " + group.primary()
+                                    + " was left as it is, since after CONFIG REWRITE " + risk
+                                    + ". Before you restart it, have its replicaof name the new primary. Else it starts as a primary,"
+                                    + " until the sentinels demote it and have it rewrite its file"),
+                            () -> old.ask("CONFIG", "REWRITE"));
         } catch (RedisException e) {
             LOG.info("The configuration file of {} still says that it is a primary: {}", old, e.getMessage());
         }

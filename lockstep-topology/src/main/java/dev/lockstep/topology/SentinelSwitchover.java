@@ -83,6 +83,7 @@ final class SentinelSwitchover {
                                 decision.successors(),
                                 group.connected().size() - 1);
                 group.sentinels().forEach(sentinel -> tellOfWeaknesses(run.sentinel(sentinel.address())));
+                tellOfRewrites(group);
             }
             prefer(decision);
             Switchover done = new Handover(run, group, decision, undo).run();
@@ -234,6 +235,21 @@ final class SentinelSwitchover {
         if (refusal != null && !refusal.startsWith("NOPERM")) {
             run.tell(sentinel + " cannot write its configuration file (" + refusal
                     + "). After a restart it will name the old primary, or not start at all: make the file writable");
+        }
+    }
+
+    /** The sentinels send CONFIG REWRITE to each replica in any failover, so no switchover can spare them. */
+    private void tellOfRewrites(GroupState group) {
+        for (NodeAddress replica : group.connected()) {
+            try {
+                if (!replica.equals(group.primary())) {
+                    RewriteRisk.at(run.dataNode(replica))
+                            .ifPresent(risk -> run.warn("As in any failover, the sentinels will have " + replica
+                                    + " rewrite its file. After that " + risk + ". Check that before you restart it"));
+                }
+            } catch (RedisException e) {
+                LOG.info("It is not known what CONFIG REWRITE risks at {}: {}", replica, e.getMessage());
+            }
         }
     }
 

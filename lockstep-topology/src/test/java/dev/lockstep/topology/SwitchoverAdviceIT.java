@@ -83,7 +83,21 @@ class SwitchoverAdviceIT {
             assertThat(refusal(servers.uri())).contains("psync", "ACL SETUSER");
 
             servers.replicas().forEach(replica -> replica.command((user + " +psync").split(" ")));
-            assertThat(switchOver(servers.uri()).remarks()).isEmpty();
+            LocalServer old = servers.primary();
+            LocalServer replica = servers.replicas().get(0);
+            Path file = Path.of(
+                    String.valueOf(old.command("INFO", "server")).replaceAll("(?s).*config_file:([^\\r\\n]*).*", "$1"));
+            List<String> told = new CopyOnWriteArrayList<>();
+            assertThat(SentinelSwitchoverIT.switchTo(servers.uri(), null, told::add)
+                            .remarks())
+                    .isEmpty();
+
+            assertThat(String.join("\n", told))
+                    .containsSubsequence(
+                            "will have " + at(replica) + " rewrite its file",
+                            "Writes are held back",
+                            "The file of " + at(old) + " was left as it is");
+            assertThat(file).content().doesNotContain("copier");
         }
     }
 
