@@ -481,22 +481,8 @@ primary {} has other code in the function library {} than {}
     主节点 {1} 的函数库 {2} 与 {3} 上的代码不同
 the servers of {} differ in {}
     {1} 的各服务器配置不同：{2}
-This waits until {} has written its append-only file
-    下面的命令会等到 {1} 写完 AOF 文件
 If it does not end, press Ctrl-C and read the log
     如果一直不结束，请按 Ctrl-C 并查看日志
-Server {} has no configuration file: after that, make this change in its start command too, or a restart undoes it
-    服务器 {1} 没有配置文件：之后请同时修改它的启动命令，否则重启后改动会失效
-After that, make this change in the file of {} too, or a restart undoes it
-    之后请同时修改 {1} 的配置文件，否则重启后改动会失效
-which keeps it from starting if its start command or an included file names {}
-    但如果启动命令或 include 的文件中指定了{1}，它将无法再启动
-{}a module
-    {1}模块
-{}a user
-    {1}用户
-which in this release drops its lines include and rename-command
-    但这个版本会删掉其中的 include 和 rename-command 行
 primary {} is nearly out of memory: it uses {} of {}, and evicts nothing
     主节点 {1} 的内存快满了：已用 {2}，上限 {3}，而且不淘汰键
 primary {} can evict nothing: maxmemory-policy is {}, and no key of a database has a time to live
@@ -543,10 +529,42 @@ This cuts the replica off until it follows the TLS port of its primary
     {1} 可用的内存少于 {2}：它的 maxmemory 为 {3} 字节
 As the primary it evicts keys or refuses writes that fit on the other one, so a failover changes what fits
     它担任主节点时，会淘汰键或拒绝另一台放得下的写入，所以故障转移会改变容量
+it replicates from {}, and the replicas of a replica are not examined
+    它从 {1} 复制，而副本的副本不在检查范围内
+A restart undoes what you change at {}
+    重启会撤销对 {1} 的修改
+{}, until its start command has it too
+    {1}，除非启动命令中也有这项修改
+{}, until its file has it too
+    {1}，除非配置文件中也有这项修改
++ A restart undoes what you change at {}, until its start command has it too
+    重启会撤销对 {1} 的修改，除非启动命令中也有这项修改
++ A restart undoes what you change at {}, until its file has it too
+    重启会撤销对 {1} 的修改，除非配置文件中也有这项修改
+Edit that only once its append-only file is whole
+    请等它的 AOF 写完后再编辑配置文件
+{}Or have the server rewrite the file, after which it may ignore edits of requirepass, and does not start if an included file or its start command names a user or a module
+    {1}或者让服务器重写配置文件：此后对 requirepass 的编辑可能不再生效；如果被包含的文件或启动命令中有用户或模块，它将无法启动
+Then keep the new roles as said below, or a restart brings an old role back, and older data may win
+    然后请按下文保存新角色，否则重启会恢复旧角色，较旧的数据可能胜出
+To make it the only primary
+    要让它成为唯一的主节点
+replica {} is in step by its offset, but has only {} of the {} keys of {}
+    副本 {1} 的复制偏移量已跟上，但只有 {2} 个键，而 {4} 有 {3} 个
+Replication does not bring them back
+    复制不会补回这些键
+If it takes over, they are lost on all servers
+    如果由它接管，所有服务器都会丢失这些键
+Have it take a full copy: while its primary runs, stop it, move its snapshot and its append-only files away, and start it again
+    请让它全量同步：在主节点运行期间停止它，移走它的快照和 AOF，再启动它
+{} is loading its data, so no primary serves{}
+    {1} 正在加载数据，因此没有主节点提供服务{2}
+Each line waits until the append-only file is whole
+    每条命令都会等到 AOF 写完
+To turn that file on, which a restart ignores unless you also keep the change as said below
+    要开启 AOF（必须按下文保存这项修改，否则重启时不会读取它）
 {}After CONFIG REWRITE it would not start, since a user of it has a quote
     {1}它有一个用户含有引号，执行 CONFIG REWRITE 后将无法启动
-{}Or have the server rewrite its file, {}
-    {1}或者让服务器重写配置文件，{2}
 Give {} an aclfile and ask again, or take the quotes out of these users: {}
     请给 {1} 配置 aclfile 后重新检查，或者去掉这些用户中的引号：{2}
 With them it would not start after any CONFIG REWRITE, which sentinels send too

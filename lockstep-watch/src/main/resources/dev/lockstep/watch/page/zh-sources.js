@@ -215,6 +215,8 @@ has nothing on its first line
     {1}；它的第一行应当是密码
 has a zero byte in its first line, as UTF-16 without a byte order mark has; save it as UTF-8
     的第一行有零字节，像是没有字节序标记的 UTF-16；请保存为 UTF-8
+has a blank at the end of its first line; remove it
+    的第一行以空格结尾；请删掉空格
 has a blank at the end of its first line; remove it, or if the password really ends so, give it {}
     的第一行以空格结尾；请删掉空格，如果密码确实如此，请改为 {1}
 which it does not tell
