@@ -47,6 +47,13 @@ among() {
   return 1
 }
 
+# count WORD LIST
+count() {
+  times=0
+  for word in $2; do [ "$word" != "$1" ] || times=$((times + 1)); done
+  echo "$times"
+}
+
 # An address ends up among a server's arguments, so it must be one plain word, whoever named it.
 is_address() {
   case ${1%:*} in '' | "$1" | -* | *[!A-Za-z0-9._:%-]*) return 1 ;; esac
@@ -284,15 +291,16 @@ has_keys() {
   return 1
 }
 
-# Sets own: log if this server will load all that it had, snapshot if it may load an older state, and empty if it has no keys.
-# Sets written to the time of its last write.
+# Sets own to log or snapshot, if the files of this server have keys; written, to the time of their last write; and plain, if the log
+# has no snapshot as its base.
 inspect_disk() {
-  own='' written=0
   set +f
   set -- "$data" "$data"/*.base.* "$data"/*.incr.aof
   set -f
   for file; do
-    if [ -f "$file" ] && value=$(date -r "$file" +%s) && [ "$value" -gt "$written" ]; then written=$value; fi
+    [ -f "$file" ] || continue
+    case $file in *.base.aof) plain=yes ;; esac
+    if value=$(date -r "$file" +%s) && [ "$value" -gt "$written" ]; then written=$value; fi
   done 2> /dev/null
   for file; do
     [ -f "$file" ] || continue
@@ -316,7 +324,14 @@ field() {
 went_on() {
   case $reply in *second_repl_offset:-1* | *total_net_repl_input_bytes:0*) ;; *second_repl_offset:*) return 0 ;; esac
   field uptime_in_seconds
-  now=$(date +%s 2> /dev/null) && [ $((now - ${value:-0})) -le "$written" ]
+  [ "$now" != 0 ] && [ $((now - ${value:-0})) -le "$written" ]
+}
+
+# Whether the primary that has replied has loaded no keys at its start. Writes since then do not make its data the newer one.
+began_empty() {
+  # A log that is all commands may have an empty base and many keys.
+  case $plain:$reply in :*"aof_base_size:0$cr"* | *"rdb_last_load_keys_loaded:0$cr"*aof_enabled:0*) return 0 ;; esac
+  [ "$holds" = nothing ]
 }
 
 # look ADDRESS: notes what a data server is and holds. It goes on to a replica's primary, which only then is known to be alive.
@@ -324,6 +339,7 @@ look() {
   ! among "$1" "$looked" || return 0
   looked="$looked $1"
   ! is_self "$1" || return 0
+  now=$(date +%s 2> /dev/null) || now=0
   ask "$1" INFO
   field role
   role=$value
@@ -346,17 +362,25 @@ look() {
     field master_replid2
     history=$history+$value
     field run_id
-    primaries="$primaries $1,$holds,$history,$value"
-    [ -z "$own" ] || went_on || restarted="$restarted $1"
+    run_id=$value
+    primaries="$primaries $1,$holds,$history,$run_id"
+    if [ -n "$own" ] && ! went_on; then
+      restarted="$restarted $1"
+      # It is kept from round to round, because a rewrite of the log removes the sign.
+      if began_empty && ! among "$run_id" "$blank"; then blank="$blank $run_id"; fi
+    fi
     return
   fi
   field master_host
   above=$value
   field master_port
   above=$above:$value
+  field master_link_down_since_seconds
+  # A replica that has never had a link has only files of its own.
+  case $value in -*) heard=0 ;; *) heard=$((now - ${value:-0})) ;; esac
   field slave_repl_offset
   case $holds:$reply in keys:*master_link_status:up*) holds=linked ;; esac
-  case $holds in keys | linked | loading) replicas="$replicas $1,$holds,$history,${value:-0},$above" ;; esac
+  case $holds in keys | linked | loading) replicas="$replicas $1,$holds,$history,${value:-0},$above,$heard" ;; esac
   if is_address "$above"; then look "$above"; fi
 }
 
@@ -366,18 +390,19 @@ split() {
   # shellcheck disable=SC2086  # its fields
   set -- $1
   IFS=$blanks
-  address=$1 holds=$2 history=$3 mark=${4:-} above=${5:-}
+  address=$1 holds=$2 history=$3 mark=${4:-} above=${5:-} heard=${6:-}
 }
 
 # find_holder HISTORIES: sets holder to the most advanced replica that has data, of none of these histories, and has lost its primary.
 # That primary may be this server under any name, so the replica would copy whatever this server has.
-# Sets unsure if it is too early to name a replica to promote.
+# Sets unsure if it is too early to name a replica to promote, and last_heard to when one of them last had its link.
 find_holder() {
-  furthest=-1
+  furthest=-1 last_heard=0
   for record in $replicas; do
     split "$record"
     ! among "$above" "$alive" || continue
     case +$1+ in *"+$history+"*) continue ;; esac
+    [ "$heard" -le "$last_heard" ] || last_heard=$heard
     case $holds in
       loading) unsure="The replica $address is loading its data." ;;
       # A replica notices late that the machine of its primary has gone down.
@@ -389,8 +414,9 @@ find_holder() {
 
 # Sets named to the primary that most of the sentinels name that answer, and adds the servers that they know to members.
 # Sets certain if they are half of all or more: a failover needs a majority, so one of them has taken part in the last one.
+# Sets fresh instead, if too few of them know this server as a replica, or any replica of it: they may have lost their files.
 ask_sentinels() {
-  votes='' voters=0 listed=0
+  votes='' informed='' listed=0
   for sentinel in $sentinels; do
     listed=$((listed + 1))
     ask "$sentinel" SENTINEL get-master-addr-by-name "$name"
@@ -399,28 +425,35 @@ ask_sentinels() {
     if [ -z "$last" ]; then
       refused="$refused$sentinel (it monitors no primary named '$name') "
     elif is_address "$before:$last"; then
-      votes="$votes $before:$last" voters=$((voters + 1))
+      vote=$before:$last known=''
+      votes="$votes $vote" voters=$((voters + 1))
       ask "$sentinel" SENTINEL replicas "$name"
       case $reply in '' | *role-reported*) ;; *) failed "$sentinel" ;; esac
       last='' host=''
       for word in $reply; do
         case $last in
           ip) host=$word ;;
-          port) if is_address "$host:$word"; then members="$members $host:$word"; fi ;;
+          port) if is_address "$host:$word"; then known="$known $host:$word"; fi ;;
+          down-after-milliseconds) failover_takes=$((word / 500 + 5)) ;;
         esac
         last=$word
+      done
+      members=$members$known
+      for word in ${known:+$vote} $known; do
+        if is_self "$word"; then informed="$informed $vote" && break; fi
       done
     else
       failed "$sentinel"
     fi
   done
   for vote in $votes; do
-    count=0
-    for word in $votes; do [ "$word" != "$vote" ] || count=$((count + 1)); done
-    [ $((count * 2)) -gt "$voters" ] || continue
-    named=$vote
-    [ $((count * 2)) -lt "$listed" ] || certain=yes
+    [ $(($(count "$vote" "$votes") * 2)) -le "$voters" ] || { named=$vote && break; }
   done
+  if [ $(($(count "$named" "$informed") * 2)) -ge "$listed" ]; then
+    certain=yes
+  elif [ $(($(count "$named" "$votes") * 2)) -ge "$listed" ]; then
+    fresh=yes
+  fi
   members="$named $votes $members"
   # The sentinels that answer have told which servers there are, so the silent ones hide nothing.
   [ "$voters" = 0 ] || silent=''
@@ -448,7 +481,7 @@ choose_primary() {
 # verdict CODE TEXT [NEXT STEP [REPLICA TO PROMOTE]]
 verdict() { code=$1 text=$2 advice=${3:-} promote=${4:-}; }
 
-too_early() { verdict 3 "$1" "Run the guard again. If nothing changes, see what 'lockstep doctor' says."; }
+too_early() { verdict 3 "$1" "Give it more time. If nothing changes, see what 'lockstep doctor' says."; }
 
 # judge_alone ADVICE COMMAND: there is no primary to follow. Only a server that finds all others empty may start without its data.
 judge_alone() {
@@ -464,26 +497,35 @@ judge_alone() {
   done
   # shellcheck disable=SC2016  # the quotes are for whoever pastes the line
   certificates="${cacert:+ --cacert '$cacert'}${cert:+ --cert '$cert'}${key:+ --key '$key'}"
+  promotion=${holder:+$1 ${cli##*/} -h ${holder%:*} -p ${holder##*:}${tls:+ --tls}$certificates $2}
   if [ "$own" = log ] && [ -n "$may_lead" ]; then
-    verdict 0 "This server has its data in $data, and starts $how.${refused:+ But these refuse the guard: $refused}"
+    # Nothing tells whether a log is whole. So a replica goes first, unless it had lost its link before the log's last write.
+    [ "$last_heard" = 0 ] || [ "$last_heard" -lt $((written - 5)) ] ||
+      doubt="${unsure:-The replica $holder holds the data, and has not taken over.} The log $data may lack the latest writes."
+    if [ -n "$doubt" ] && [ $((now - last_heard)) -lt "$failover_takes" ] && [ ! -e "$first_file" ] && [ -z "$first" ]; then
+      verdict 3 "$doubt The sentinels need more time for a failover." "Let --wait cover a failover, or run the guard again."
+    else
+      verdict 0 "${doubt:+$doubt }This server has its data in $data, and starts $how.${refused:+ But these refuse the guard: $refused}" \
+        "$promotion"
+    fi
   elif [ -n "$refused" ]; then
     verdict 5 "Cannot ask ${refused% }." "Check REDISCLI_AUTH, REDIS_SENTINEL_PASSWORD, the users and the options for TLS."
   elif [ -n "$unsure" ]; then
     too_early "$unsure"
   elif [ -n "$own" ] && [ -z "$may_lead" ] && { [ "$own" = log ] || [ -z "$holder" ]; }; then
-    why="Too few sentinels agree on the primary."
-    [ -z "$named" ] || [ -n "$named_self" ] || why="The sentinels name $named, which does not answer as the primary."
-    verdict 4 "$why The data in $data may be older than that of another server." \
+    why=${fresh:+$forgot}
+    [ -z "$named" ] || [ -n "$named_self" ] || why="The sentinels name $named, which does not answer as the primary.${why:+ $why}"
+    verdict 4 "${why:-Too few sentinels agree on the primary.} The data in $data may be older than that of another server." \
       "Start the sentinels, and the server that they name. If that is this server, add its address with --self.
-If its data is gone for good, add --first on the server with the newest data only."
+If its data or the files of the sentinels are gone for good, $go_first on the server with the newest data only."
   elif [ -n "$holder" ]; then
-    verdict 3 "The replica $holder holds the data, and has not taken over.${own:+ The snapshot $data may be older.}" \
-      "$1 ${cli##*/} -h ${holder%:*} -p ${holder##*:}${tls:+ --tls}$certificates $2" "$holder"
+    verdict 3 "The replica $holder holds the data, and has not taken over.${own:+ The snapshot $data may be older.}" "$promotion" "$holder"
   elif [ -n "$busy" ]; then
     too_early "Cannot tell yet what these hold: ${busy% }."
   elif [ -n "$silent" ] || [ -z "$alive$own" ]; then
     verdict 4 "No other server answers with data.${silent:+ These may hold it: ${silent% }.}" \
-      "Start the server that has the data. If none has, as at the very first start, add --first on the primary only.
+      "Start the server that has the data. If its guard waits too, $go_first there, not here.
+If no server has data, as at the very first start, $go_first on the primary only.
 If one of these is this server, add it with --self. If they are running, check whether they need --tls."
   else
     verdict 0 "No other server would lose data. This server starts $how."
@@ -491,14 +533,14 @@ If one of these is this server, add it with --self. If they are running, check w
 }
 
 judge_group() {
-  members=$peers named='' certain='' voters=0
+  members=$peers named='' certain='' fresh='' voters=0
   [ -z "$sentinels" ] || ask_sentinels
   unasked=$refused unheard=$silent$busy
   if [ -n "$named" ] && is_self "$named"; then named_self=yes how='as the primary'; fi
   for member in $members; do look "$member"; done
   # Files do not tell whether there was a failover after them. The sentinels do, and so do all other servers together.
   if [ -n "$sentinels" ] && [ "$named_self$certain" != yesyes ]; then
-    { [ -z "$named" ] || [ -n "$named_self" ]; } && [ -n "$alive" ] && [ -z "$primaries" ] &&
+    { [ -z "$named" ] || [ -n "$named_self" ]; } && [ -n "$alive$fresh" ] && [ -z "$primaries" ] &&
       [ "$silent$busy$refused" = "$unheard" ] || may_lead=''
   fi
   choose_primary
@@ -508,7 +550,7 @@ judge_group() {
     return
   fi
   split "$chosen"
-  primary=$address primary_holds=$holds
+  primary=$address primary_holds=$holds primary_id=$mark
   find_holder "$history"
   if [ -n "$rival" ]; then
     verdict 3 "Both $primary and $rival are primaries with data." "Decide which one stays primary: 'lockstep doctor' shows how."
@@ -517,19 +559,19 @@ judge_group() {
   elif [ -n "$holder" ]; then
     verdict 3 "The replica $holder holds data that the primary $primary has not taken over." \
       "Promote that replica, or make it follow $primary if its data may go." "$holder"
-  elif [ -n "$own" ] && [ "$primary_holds" = nothing ]; then
-    verdict 3 "The primary $primary is empty, and this server has data in $data, which it would lose as a replica." \
+  elif [ -n "$own" ] && { [ "$primary_holds" = nothing ] || among "$primary_id" "$blank"; }; then
+    verdict 3 "The primary $primary has started empty, and this server has data in $data, which it would lose as a replica." \
       "Stop that primary, or move the files away if the data may go."
   elif [ -z "$certain" ] && among "$primary" "$restarted" && { [ -n "$sentinels" ] || ! leads_to "$follows" "$primary"; }; then
-    why="The primary $primary has started after the last write to $data, so its data may be older."
+    why="The primary $primary has started after the last write to $data, so its data may be older.${fresh:+ $forgot}"
     if [ -z "$sentinels$has_command" ]; then
       verdict 0 "$why This server starts as configured."
     else
-      verdict 3 "$why" "${sentinels:+Start the sentinels: they know the primary. }If this server has the newer data, stop $primary, \
-and start this one first. If not, move the files away."
+      verdict 3 "$why" "If this server has the newer data, stop $primary, and start this one first. If not, move the files away.\
+${sentinels:+ Or start sentinels that know both. If they know this server under another address, add that with --self.}"
     fi
   else
-    [ -z "$own" ] || [ -z "$sentinels" ] || [ -n "$certain" ] || doubt="Too few sentinels confirm that $primary is the primary."
+    [ -z "$own" ] || [ -z "$sentinels" ] || [ -n "$certain$fresh" ] || doubt="Too few sentinels confirm that $primary is the primary."
     arguments="--replicaof ${primary%:*} ${primary##*:}"
     verdict 0 "$primary is the primary. This server starts as its replica."
   fi
@@ -615,7 +657,7 @@ stop_clock() {
 } 2> /dev/null
 
 selves='' peers='' sentinels='' name='' nodes_file='' data='' patience=60 timeout=2 first='' first_file='' cli='' clock='' own=''
-user='' sentinel_user='' tls='' cacert='' cert='' key=''
+user='' sentinel_user='' tls='' cacert='' cert='' key='' written=0 plain=''
 while [ $# -gt 0 ]; do
   option=$1
   shift
@@ -695,15 +737,17 @@ for self in $selves; do
   for ip in $ips; do selves="$selves $ip:${self##*:}"; done
 done
 
-said=''
+said='' blank='' now=0 failover_takes=0
+forgot='The sentinels do not know this group as it was, and may have lost their files.'
+go_first=${first_file:+make the file $first_file} && go_first=${go_first:-add --first}
 while :; do
   looked='' alive='' answered='' primaries='' replicas='' holder='' unsure='' silent='' busy='' refused='' arguments=''
   restarted='' named_self='' how='as configured' may_lead=yes doubt=''
   if [ -n "$nodes_file" ]; then judge_cluster; else judge_group; fi
   case $code$doubt in 0 | 5) break ;; esac
-  if [ "$code" = 4 ] && [ -e "$first_file" ]; then first=yes && break; fi
+  case $code in 0 | 4) if [ -e "$first_file" ]; then first=yes && break; fi ;; esac
   { [ "$patience" -gt 0 ] && kill -0 "$clock" 2> /dev/null; } || break
-  [ "${doubt:-$text}" = "$said" ] || say "${doubt:-$text} Waiting, for $patience s in all.${promote:+ $advice}"
+  [ "${doubt:-$text}" = "$said" ] || say "${doubt:-$text} Waiting, for $patience s in all.${advice:+ $advice}"
   said=${doubt:-$text}
   sleep 1
 done

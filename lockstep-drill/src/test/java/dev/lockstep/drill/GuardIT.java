@@ -109,7 +109,7 @@ class GuardIT {
             primary.command("SAVE");
             writeAndKill(primary, replica);
 
-            guard(options + log).with(0, "has its data in");
+            guard(options + log).with(0, "has its data in").with(0, "may lack the latest writes");
             guard(options + "empty.aof").with(3, "holds the data");
             guard(options + "missing").with(3, "holds the data");
             guard(options + snapshot).with(3, "may be older");

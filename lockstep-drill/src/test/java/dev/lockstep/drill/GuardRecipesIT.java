@@ -149,6 +149,40 @@ class GuardRecipesIT {
         shell().run("rm -r " + emptied).with(0, "");
         start(List.of(emptied));
         awaitKeys(SERVERS, 2);
+
+        int restored = primary();
+        shell().run("cp -Rp " + restored + " older").with(0, "");
+        ask(restored, "SET newest value");
+        awaitKeys(SERVERS, 3);
+        kill(restored);
+        shell().run("rm -r " + restored + " && mv older " + restored).with(0, "");
+        start(List.of(restored));
+        awaitKeys(SERVERS, 3);
+
+        // All are down, and the primary has lost its volume. The first try is the wrong one.
+        int lost = primary();
+        List<Integer> others = SERVERS.stream().filter(host -> host != lost).toList();
+        for (int sentinel : SENTINELS) {
+            until(() -> ask(sentinel, "INFO").contains("address=" + NETWORK + lost));
+        }
+        others.forEach(this::kill);
+        kill(lost);
+        shell().run("rm -r " + lost).with(0, "");
+        start(List.of(lost));
+        until(() -> log(lost).contains("make the file first there, not here"));
+        long lastWrite = System.currentTimeMillis();
+        until(() -> System.currentTimeMillis() > lastWrite + 2000); // the guard compares whole seconds
+        Files.createFile(folder.resolve(lost + "/first"));
+        until(() -> ask(lost, "SET session value").equals("OK"));
+        start(others);
+        for (int other : others) {
+            until(() -> log(other).contains("has started empty"));
+        }
+        kill(lost);
+        until(() -> log(others.get(0)).contains("make the file first on the server with the newest data"));
+        Files.createFile(folder.resolve(others.get(0) + "/first"));
+        start(List.of(lost));
+        awaitKeys(SERVERS, 3);
     }
 
     private void awaitKeys(List<Integer> servers, int keys) {

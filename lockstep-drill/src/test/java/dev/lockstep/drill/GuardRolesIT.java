@@ -55,11 +55,14 @@ class GuardRolesIT {
             }
             write(former, promoted);
             former.command("SAVE");
+            sentinels.forEach(sentinel -> downAfter(sentinel, 600_000));
             former.kill();
+            String older = group + withLog(redis, former);
+            guard(older).with(3, "may lack the latest writes");
+            sentinels.forEach(sentinel -> downAfter(sentinel, 1000));
             until(() -> sentinels.stream().allMatch(sentinel -> info(sentinel).contains("=" + address(promoted))));
             promoted.command("SET", "newer", "value");
             promoted.kill();
-            String older = group + withLog(redis, former);
             String newer = group + withLog(redis, promoted);
             String stale = "replicaof 127.0.0.1 " + former.port();
 
@@ -89,12 +92,58 @@ class GuardRolesIT {
     }
 
     @Test
+    void sentinelsThatHaveLostTheirFilesVouchForNobody() throws Exception {
+        try (LocalDeployment redis = DrillIT.started(LocalRedis.sentinel().replicas(1))) {
+            LocalServer primary = redis.primary();
+            LocalServer replica = redis.replicas().get(0);
+            LocalServer sentinel = redis.sentinels().get(0);
+            String alone = "--wait 0 --name mymaster --sentinel " + address(sentinel);
+            String group = alone + " --peer " + address(primary) + "," + address(replica);
+            write(primary, replica);
+            redis.sentinels().stream().skip(1).forEach(LocalServer::kill);
+            replica.kill();
+            primary.kill();
+            String first = withLog(redis, primary);
+            String second = withLog(redis, replica);
+
+            guard(group + first).with(0, "starts as the primary");
+            primary.restart();
+            guard(group + second).with(0, "starts as its replica");
+
+            sentinel.command("SENTINEL", "RESET", "mymaster");
+            guard(group + second).with(3, "may have lost their files");
+            primary.kill();
+            guard(group + first).with(4, "may have lost their files");
+            guard(alone + first).with(0, "starts as the primary");
+        }
+    }
+
+    @Test
+    void aWriteDoesNotMakeAnEmptyPrimaryTheNewerOne() throws Exception {
+        try (LocalDeployment redis = DrillIT.started(LocalRedis.standalone().replicas(1))) {
+            LocalServer primary = redis.primary();
+            LocalServer replica = redis.replicas().get(0);
+            write(primary, replica);
+            replica.kill();
+            String options = "--wait 0 --peer " + address(primary) + withLog(redis, replica)
+                    + " -- redis-server --replicaof 127.0.0.1 " + primary.port();
+
+            primary.kill();
+            primary.restartEmpty();
+            primary.command("SET", "other", "value");
+            guard(options).with(3, "has started empty");
+        }
+    }
+
+    @Test
     void withoutSentinelsOnlyItsConfigurationMakesAServerFollowARestartedPrimary() throws Exception {
         try (LocalDeployment redis = DrillIT.started(LocalRedis.standalone().replicas(1))) {
             LocalServer primary = redis.primary();
             LocalServer replica = redis.replicas().get(0);
             write(primary, replica);
             replica.kill();
+            primary.kill();
+            primary.restart();
             String options = "--wait 0 --peer " + address(primary) + withLog(redis, replica);
             String follow = "--replicaof 127.0.0.1 " + primary.port();
 
@@ -117,7 +166,14 @@ class GuardRolesIT {
             String options = "--wait 0 --name mymaster --sentinel " + address(primary) + " --peer " + address(replica)
                     + withLog(redis, primary);
 
-            guard(options).with(0, "has its data in");
+            guard(options + " --wait 1").with(0, "may lack the latest writes").with(0, "has its data in");
+            // A replica that was cut off before the last write, or has restarted, has nothing newer.
+            shell().run("find *.aof -exec touch -t 203701010000 {} +").with(0, "");
+            assertThat(guard(options).with(0, "has its data in").said()).doesNotContain("may lack");
+            shell().run("find *.aof -exec touch -t 200001010000 {} +").with(0, "");
+            replica.kill();
+            replica.restart();
+            assertThat(guard(options).with(0, "has its data in").said()).doesNotContain("may lack");
             replica.kill();
             Files.createFile(folder.resolve("first"));
             guard(options + " --first-file first").with(4, "Too few sentinels");
@@ -180,6 +236,10 @@ class GuardRolesIT {
                     && info.contains("aof_rewrite_scheduled:0")
                     && info.contains("aof_buffer_length:0");
         });
+    }
+
+    private static void downAfter(LocalServer sentinel, int millis) {
+        sentinel.command("SENTINEL", "SET", "mymaster", "down-after-milliseconds", Integer.toString(millis));
     }
 
     private static String info(LocalServer server) {
