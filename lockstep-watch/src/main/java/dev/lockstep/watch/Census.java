@@ -21,7 +21,7 @@ import org.jspecify.annotations.Nullable;
  * @param loaded how many keys it found on its disk at its start
  * @param aofBytes the size of its append-only file
  * @param changes since its last save
- * @param commands since its start, or since {@code CONFIG RESETSTAT}; so are the flushes
+ * @param commands since its start, or since {@code CONFIG RESETSTAT}; so are the calls that delete and flush
  * @param health changes when it begins or ends to refuse writes
  */
 record Census(
@@ -43,6 +43,7 @@ record Census(
         long aofBytes,
         long changes,
         long commands,
+        long deletions,
         long flushAlls,
         long flushDbs,
         long fullCopies,
@@ -97,6 +98,7 @@ record Census(
                 number(info, "aof_current_size"),
                 number(info, "rdb_changes_since_last_save"),
                 number(info, "total_commands_processed"),
+                calls(info, "del") + calls(info, "unlink"),
                 calls(info, "flushall"),
                 calls(info, "flushdb"),
                 number(info, "sync_full"),
@@ -127,12 +129,11 @@ record Census(
         return !isSameProcess(earlier) && uptimeSeconds >= 0 && uptimeSeconds <= (at - earlier.at) / 1_000 + 1;
     }
 
-    /** Whether it has started from a snapshot that may lack changes, and shows no history that would tell. */
-    boolean mayLackUnsaved(Census earlier) {
+    /** Whether it has started from files that may lack changes, and shows no history that would tell. A rewrite also shrinks a file. */
+    boolean mayLackChanges(Census earlier) {
         return hasRestartedSince(earlier)
-                && earlier.aofBytes < 0
-                && earlier.changes > 0
-                && !earlier.history.equals(parent);
+                && !earlier.history.equals(parent)
+                && (earlier.aofBytes < 0 ? earlier.changes > 0 : aofBytes < earlier.aofBytes);
     }
 
     private static long calls(InfoText info, String command) {

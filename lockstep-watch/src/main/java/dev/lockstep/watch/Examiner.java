@@ -61,6 +61,7 @@ final class Examiner {
     private volatile List<NotChecked> presentNotChecked = List.of();
     private volatile List<NotChecked> setUpNotChecked = List.of();
     private volatile boolean examined;
+    private volatile boolean repeated;
     private volatile long presentAt;
     private volatile long setUpAt;
 
@@ -141,6 +142,8 @@ final class Examiner {
             // The rules about the set-up would take a missing primary for a missing setting.
             if (withSetUp && hasPrimaries()) {
                 Report report = observation.setUpReport();
+                // A server that was restarting may have missed the questions, so a new gap is tried again at once.
+                boolean again = !setUpNotChecked.containsAll(report.notChecked());
                 setUpNotChecked = report.notChecked();
                 setUp = Issue.following(
                         setUp,
@@ -150,7 +153,8 @@ final class Examiner {
                                 .ofSetUp(setUp, report.findings(), setUpNotChecked),
                         clock.millis());
                 issues = Issue.together(present, setUp);
-                setUpAt = clock.millis();
+                setUpAt = again && !repeated ? 0 : clock.millis();
+                repeated = setUpAt == 0;
             }
         } catch (RuntimeException e) {
             if (!Thread.currentThread().isInterrupted()) {

@@ -55,8 +55,8 @@ final class FollowedData {
                         new NotChecked(
                                 Loss.CODE,
                                 primary.address().toString(),
-                                "it restarted from its snapshot at " + LossCheck.second(doubted)
-                                        + ", and does not show whether it had saved its last changes"));
+                                "it restarted at " + LossCheck.second(doubted)
+                                        + ", and does not show whether its files had its last changes"));
             }
         } else if (data != null || now - awaited.computeIfAbsent(shard.name(), first -> now) >= LATE_MILLIS) {
             notChecked.put(

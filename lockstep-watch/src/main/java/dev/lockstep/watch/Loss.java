@@ -44,7 +44,9 @@ record Loss(
 
     /** @param name of the deployment */
     Finding finding(String name) {
-        String keys = String.format(Locale.ROOT, "%,d keys became %,d", keysBefore, keysAfter);
+        String keys = keysBefore == 1
+                ? String.format(Locale.ROOT, "1 key became %,d", keysAfter)
+                : String.format(Locale.ROOT, "%,d keys became %,d", keysBefore, keysAfter);
         String lost =
                 writes == 0 ? keys : String.format(Locale.ROOT, "at least %,d writes are lost, and %s", writes, keys);
         String how = switch (cause) {

@@ -144,9 +144,13 @@ final class LossCheck {
         } else if (stored) { // applications may have deleted much in the meantime
             isLost = after < expected / 2.0;
         } else {
-            isLost = writes > 0
-                    || (isTooFew(after, expected) && !(restarted && hasLoggedDeletions(before, now, expected - after)))
-                    || (now.mayLackUnsaved(before) && expected >= before.keys() * 0.9 && hasShrunk(before, now));
+            boolean shrunk = now.mayLackChanges(before) && expected >= before.keys() * 0.9 && hasShrunk(before, now);
+            if (shrunk && before.aofBytes() < 0) {
+                writes = before.changes();
+            }
+            isLost = shrunk
+                    || writes > 0
+                    || (isTooFew(after, expected) && !(restarted && hasLoggedDeletions(before, now, expected - after)));
         }
         long kept = unkept.isEmpty() ? before.at() : unkept.get(0).from();
         return isLost

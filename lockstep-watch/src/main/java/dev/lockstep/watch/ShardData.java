@@ -57,6 +57,11 @@ final class ShardData {
     private @Nullable Long writesPerSecond;
     private long fullCopies;
 
+    /** The calls that deleted in the last interval, and when a burst of them last made the keys fewer. */
+    private long deletions;
+
+    private long deletedAt;
+
     ShardData(Saved saved) {
         slots = saved.slots;
         seenAt = saved.seenAt;
@@ -77,8 +82,15 @@ final class ShardData {
             writesPerSecond = null;
         } else {
             fullCopies += Math.max(0, census.fullCopies() - before.fullCopies());
-            // A save sets the count back, and the rate before stands for that interval.
-            if (before.changes() >= 0 && census.changes() >= before.changes() && census.at() > before.at()) {
+            long calls = census.deletions() - before.deletions();
+            deletedAt = calls > 2 * deletions && census.keys() < before.keys() ? census.at() : deletedAt;
+            deletions = calls;
+            // A save sets the count back, and a flush adds its keys. The rate before stands for such an interval.
+            boolean flushed = census.flushAlls() != before.flushAlls() || census.flushDbs() != before.flushDbs();
+            if (!flushed
+                    && before.changes() >= 0
+                    && census.changes() >= before.changes()
+                    && census.at() > before.at()) {
                 writesPerSecond = Math.round(1e3 * (census.changes() - before.changes()) / (census.at() - before.at()));
             }
         }
@@ -96,7 +108,7 @@ final class ShardData {
             check = new LossCheck(null, 0);
         }
         Loss loss = check.next(census, shard);
-        if (loss == null && replaced != null && replaced.keys() > 0 && census.mayLackUnsaved(replaced)) {
+        if (loss == null && replaced != null && replaced.keys() > 0 && census.mayLackChanges(replaced)) {
             doubtedAt = census.at();
         }
         return loss;
@@ -169,7 +181,17 @@ final class ShardData {
                 .filter(keys -> keys >= 0);
     }
 
-    /** When the primary last started from a snapshot that may have lacked changes; 0 if never. */
+    /** The most keys that it has had since a moment, unless the applications have deleted them. */
+    long mostKeys(long since, long now) {
+        long present = counted == null ? 0 : counted.keys();
+        return Math.max(
+                present,
+                keys(Range.MINUTES, Math.max(since, deletedAt + 2 * Range.MINUTES.step()), now)
+                        .max()
+                        .orElse(0));
+    }
+
+    /** When the primary last started from files that may have lacked changes; 0 if never. */
     long doubtedAt() {
         return doubtedAt;
     }

@@ -41,12 +41,7 @@ final class SlotMoves {
             if (counted != null
                     && (shard == null || !shard.slots().equals(before.slots()))
                     && !left(before, shard).isEmpty()) {
-                long keys = Math.max(
-                        counted.keys(),
-                        data.apply(name)
-                                .keys(Range.MINUTES, now - SETTLES_MILLIS, now)
-                                .max()
-                                .orElse(0));
+                long keys = data.apply(name).mostKeys(now - SETTLES_MILLIS, now);
                 moves.merge(
                         name,
                         new Move(before, counted, keys, Set.copyOf(last.keySet()), now),

@@ -99,4 +99,36 @@ class DataHistoryTest {
                 .hasSize(losses)
                 .allMatch(loss -> loss.keysBefore() == 3_000 && loss.keysAfter() == 2_000);
     }
+
+    @Test
+    void keysThatWereDeletedBeforeTheirSlotsLeftAreNotLost() {
+        DataHistory history = new DataHistory(DataHistory.Saved.EMPTY);
+        List<Shard> before = List.of(shard("one", 0, 299), shard("other", 300, 599));
+        List<Shard> after = List.of(shard("other", 0, 599));
+        before.forEach(shard -> answer(history, shard, 3_000, 0, NOW));
+        history.followSlots(before, NOW);
+        history.take(
+                Census.of("a:1", "run_id:id\r\ncmdstat_del:calls=3\r\n# Keyspace\r\n", NOW + 1_000), before.get(0));
+
+        history.followSlots(after, NOW + 4_000);
+
+        assertThat(history.followSlots(after, NOW + 4_000 + SlotMoves.SETTLES_MILLIS))
+                .isEmpty();
+    }
+
+    @Test
+    void aRestartFromASmallerAppendOnlyFileIsADoubt() {
+        DataHistory history = new DataHistory(DataHistory.Saved.EMPTY);
+        Shard shard = shard("one", 0, 99);
+        String info =
+                "run_id:%s\r\nmaster_replid:%<s\r\nuptime_in_seconds:0\r\naof_current_size:%d\r\n# Keyspace\r\ndb0:keys=5";
+        history.meet(List.of(shard), NOW);
+        history.take(Census.of("a:1", info.formatted("a", 900), NOW), shard);
+        history.take(Census.of("a:1", info.formatted("b", 900), NOW + 1_000), shard);
+        assertThat(history.doubtedAt(shard)).isZero();
+
+        assertThat(history.take(Census.of("a:1", info.formatted("c", 100), NOW + 2_000), shard))
+                .isNull();
+        assertThat(history.doubtedAt(shard)).isEqualTo(NOW + 2_000);
+    }
 }

@@ -210,7 +210,7 @@ class GreenIT {
             each(former, 1_500, "'RPUSH', 'list', i");
 
             assertThat(until(watch, "data-lost", 1).get(0).seen())
-                    .startsWith("at least 1,500 writes are lost, and 1 keys became 0")
+                    .startsWith("at least 1,500 writes are lost, and 1 key became 0")
                     .contains(":" + successor.port() + " took over");
         }
     }

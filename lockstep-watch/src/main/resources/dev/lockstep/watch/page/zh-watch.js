@@ -199,6 +199,8 @@ its INFO does not count its keys
     它的 INFO 不提供键数
 {} keys became {}
     键数从 {1} 变为 {2}
+1 key became {}
+    键数从 1 变为 {1}
 at least {} writes are lost, and {}
     至少丢失 {1} 次写入，{2}
 primary {} was flushed
@@ -241,8 +243,8 @@ Else this finding stays for a day
     否则这条结果会保留一天
 If you have removed it, start watch with --accept {}
     如果是你移除了它，请在启动 watch 时加上 --accept {1}
-it restarted from its snapshot at {}, and does not show whether it had saved its last changes
-    它在 {1} 从快照重启，无法看出最后的修改是否已保存
+it restarted at {}, and does not show whether its files had its last changes
+    它在 {1} 重启，无法看出它的文件是否包含最后的修改
 no primary answers: {}, {}
     没有主节点响应：{1}，{2}
 the slots of primary {} went to other shards without their keys
