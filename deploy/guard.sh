@@ -362,13 +362,11 @@ look() {
     field master_replid2
     history=$history+$value
     field run_id
-    run_id=$value
-    primaries="$primaries $1,$holds,$history,$run_id"
-    if [ -n "$own" ] && ! went_on; then
-      restarted="$restarted $1"
-      # It is kept from round to round, because a rewrite of the log removes the sign.
-      if began_empty && ! among "$run_id" "$blank"; then blank="$blank $run_id"; fi
-    fi
+    primaries="$primaries $1,$holds,$history,$value"
+    if [ -z "$own" ] || went_on; then return; fi
+    restarted="$restarted $1"
+    # It is kept from round to round, because a restart or a rewrite of the log removes the sign.
+    if began_empty && ! among "$1" "$blank"; then blank="$blank $1"; fi
     return
   fi
   field master_host
@@ -502,12 +500,10 @@ judge_alone() {
     # Nothing tells whether a log is whole. So a replica goes first, unless it had lost its link before the log's last write.
     [ "$last_heard" = 0 ] || [ "$last_heard" -lt $((written - 5)) ] ||
       doubt="${unsure:-The replica $holder holds the data, and has not taken over.} The log $data may lack the latest writes."
-    if [ -n "$doubt" ] && [ $((now - last_heard)) -lt "$failover_takes" ] && [ ! -e "$first_file" ] && [ -z "$first" ]; then
+    verdict 0 "${doubt:+$doubt }This server has its data in $data, and starts $how.${refused:+ But these refuse the guard: $refused}" \
+      "${first_file:+To start from the log now, $go_first. }$promotion"
+    [ -z "$doubt" ] || [ $((now - last_heard)) -ge "$failover_takes" ] ||
       verdict 3 "$doubt The sentinels need more time for a failover." "Let --wait cover a failover, or run the guard again."
-    else
-      verdict 0 "${doubt:+$doubt }This server has its data in $data, and starts $how.${refused:+ But these refuse the guard: $refused}" \
-        "$promotion"
-    fi
   elif [ -n "$refused" ]; then
     verdict 5 "Cannot ask ${refused% }." "Check REDISCLI_AUTH, REDIS_SENTINEL_PASSWORD, the users and the options for TLS."
   elif [ -n "$unsure" ]; then
@@ -550,7 +546,7 @@ judge_group() {
     return
   fi
   split "$chosen"
-  primary=$address primary_holds=$holds primary_id=$mark
+  primary=$address primary_holds=$holds
   find_holder "$history"
   if [ -n "$rival" ]; then
     verdict 3 "Both $primary and $rival are primaries with data." "Decide which one stays primary: 'lockstep doctor' shows how."
@@ -559,9 +555,9 @@ judge_group() {
   elif [ -n "$holder" ]; then
     verdict 3 "The replica $holder holds data that the primary $primary has not taken over." \
       "Promote that replica, or make it follow $primary if its data may go." "$holder"
-  elif [ -n "$own" ] && { [ "$primary_holds" = nothing ] || among "$primary_id" "$blank"; }; then
-    verdict 3 "The primary $primary has started empty, and this server has data in $data, which it would lose as a replica." \
-      "Stop that primary, or move the files away if the data may go."
+  elif [ -n "$own" ] && { [ "$primary_holds" = nothing ] || { among "$primary" "$restarted" && among "$primary" "$blank"; }; }; then
+    verdict 3 "The primary $primary is empty or has started empty, and this server has data in $data, which it would lose as a replica." \
+      "Stop that primary, and start this server first. Or move the files away, if the data may go."
   elif [ -z "$certain" ] && among "$primary" "$restarted" && { [ -n "$sentinels" ] || ! leads_to "$follows" "$primary"; }; then
     why="The primary $primary has started after the last write to $data, so its data may be older.${fresh:+ $forgot}"
     if [ -z "$sentinels$has_command" ]; then

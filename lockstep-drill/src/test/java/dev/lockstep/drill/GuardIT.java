@@ -98,7 +98,7 @@ class GuardIT {
             LocalServer primary = redis.primary();
             LocalServer replica = redis.replicas().get(0);
             Path dir = redis.directory().resolve(primary.name());
-            Path log = dir.resolve(Files.exists(dir.resolve("appendonlydir")) ? "appendonlydir" : "appendonly.aof");
+            Path log = log(dir);
             Path snapshot = dir.resolve("dump.rdb");
             String options = "--wait 0 " + among(primary, replica) + " --data ";
             primary.command("SAVE");
@@ -193,6 +193,8 @@ class GuardIT {
             until(() -> String.valueOf(replica.command("INFO")).contains("master_link_status:down"));
 
             String options = "--wait 0 " + among(primary, replica) + " --cluster missing.conf";
+            Path log = log(redis.directory().resolve(primary.name()));
+            guard(options + " --wait 10 --data " + log).with(0, "may lack the latest writes. Waiting");
             paste(guard(options).with(3, "CLUSTER FAILOVER TAKEOVER"));
             startInCluster(redis, primary, replica);
         }
@@ -266,6 +268,10 @@ class GuardIT {
         assertThat(String.valueOf(replica.command("INFO"))).contains("role:master");
         killed.restartEmpty();
         until(() -> hasTheKey(killed) && hasTheKey(replica));
+    }
+
+    private static Path log(Path dir) {
+        return dir.resolve(Files.exists(dir.resolve("appendonlydir")) ? "appendonlydir" : "appendonly.aof");
     }
 
     private static LocalRedis pair() {

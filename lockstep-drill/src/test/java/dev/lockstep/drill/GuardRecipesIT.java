@@ -178,9 +178,14 @@ class GuardRecipesIT {
         for (int other : others) {
             until(() -> log(other).contains("has started empty"));
         }
+        int newest = others.get(0);
         kill(lost);
-        until(() -> log(others.get(0)).contains("make the file first on the server with the newest data"));
-        Files.createFile(folder.resolve(others.get(0) + "/first"));
+        until(() -> log(newest).endsWith("with the newest data only.\n"));
+        start(List.of(lost));
+        until(() -> log(newest).endsWith("if the data may go.\n"));
+        kill(lost);
+        Files.createFile(folder.resolve(newest + "/first"));
+        until(() -> ask(newest, "DBSIZE").equals("3"));
         start(List.of(lost));
         awaitKeys(SERVERS, 3);
     }

@@ -166,7 +166,7 @@ class GuardRolesIT {
             String options = "--wait 0 --name mymaster --sentinel " + address(primary) + " --peer " + address(replica)
                     + withLog(redis, primary);
 
-            guard(options + " --wait 1").with(0, "may lack the latest writes").with(0, "has its data in");
+            guard(options).with(0, "may lack the latest writes").with(0, "has its data in");
             // A replica that was cut off before the last write, or has restarted, has nothing newer.
             shell().run("find *.aof -exec touch -t 203701010000 {} +").with(0, "");
             assertThat(guard(options).with(0, "has its data in").said()).doesNotContain("may lack");
