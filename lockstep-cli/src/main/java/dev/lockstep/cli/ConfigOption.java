@@ -15,6 +15,7 @@ import java.util.Set;
 import java.util.Stack;
 import java.util.TreeMap;
 import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
 import picocli.CommandLine.IParameterConsumer;
 import picocli.CommandLine.Model.ArgSpec;
 import picocli.CommandLine.Model.CommandSpec;
@@ -136,9 +137,11 @@ final class ConfigOption {
             }
             if (argument.isMultiValue()
                     && entry.unquoted().stream().anyMatch(value -> value.matches("(?s).*[，、；].*"))) {
-                throw bad(
-                        entry,
-                        "has a full-width comma or semicolon, which separates nothing; write a list such as ['a', 'b'], or put the one value in 'quotes'");
+                LoggerFactory.getLogger(ConfigOption.class)
+                        .warn(
+                                about(
+                                        entry,
+                                        "has a full-width comma or semicolon, which separates nothing and stays in the value. Write a list such as ['a', 'b'], or put the one value in 'quotes'"));
             }
             if (argument.isMultiValue() && entry.unquoted().stream().anyMatch(value -> seemsSeveral(value, argument))) {
                 throw bad(

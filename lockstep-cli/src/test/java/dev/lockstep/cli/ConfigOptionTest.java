@@ -2,6 +2,9 @@ package dev.lockstep.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
 import java.io.IOException;
 import java.nio.charset.Charset;
 import java.nio.file.Files;
@@ -13,6 +16,7 @@ import org.junit.jupiter.api.io.TempDir;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.CsvSource;
 import org.junit.jupiter.params.provider.ValueSource;
+import org.slf4j.LoggerFactory;
 import picocli.CommandLine.ParseResult;
 
 /** Options from a file. */
@@ -90,9 +94,7 @@ class ConfigOptionTest {
             exclude: a:*, b:*    | exclude seems to have several values in one
             exclude: a:*,b:*     | exclude seems to have several values in one
             exclude: [a:* b:*]   | exclude seems to have several values in one
-            exclude: [a:*，b:*]  | exclude has a full-width comma
-            databases: 0、1      | databases has a full-width comma
-            spool: $STATE/spool  | spool is wrong: the path begins with $STATE
+            databases: 0、1      | databases is wrong
             exclude: “a:*”       | exclude begins with a typographic quote
             exclude: "\\xff*"     | exclude has \\x in double quotes
             """)
@@ -129,7 +131,6 @@ class ConfigOptionTest {
     @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
             deployments: [shop: redis://:s3cret@a] | in a list such as ['NAME=URI']
             backup: {nightly: s3cret}              | in a list such as ['NAME=FOLDER']
-            deployments: [redis://a，redis://b]    | deployments has a full-width comma
             copy: ['s3cret'，'b']                  | Line 1 has the full-width sign ，
             listen：9640                           | Line 1 has the full-width sign ：
             """)
@@ -137,6 +138,26 @@ class ConfigOptionTest {
         Run run = Run.of("watch", "--config", file(line + "\n"));
         assertThat(run.code()).isEqualTo(2);
         assertThat(run.err()).contains(message).doesNotContain("s3cret");
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            exclude | a:*，b:*     | line 3: exclude has a full-width comma
+            spool   | $STATE/spool | only a shell expands $STATE
+            spool   | ~other/spool | only a shell expands ~other
+            """)
+    void aDoubtfulValueIsTakenAsItIsWithAWarning(String key, String value, String warning) throws IOException {
+        Logger logger = (Logger) LoggerFactory.getLogger("dev.lockstep");
+        ListAppender<ILoggingEvent> log = new ListAppender<>();
+        log.start();
+        logger.addAppender(log);
+        try {
+            ParseResult parsed = parse("sync", "--config", file(PAIR + key + ": " + value + "\n"));
+            assertThat(values(parsed, "--" + key)).containsExactly(value);
+        } finally {
+            logger.detachAppender(log);
+        }
+        assertThat(log.list).extracting(ILoggingEvent::getFormattedMessage).anyMatch(line -> line.contains(warning));
     }
 
     @Test

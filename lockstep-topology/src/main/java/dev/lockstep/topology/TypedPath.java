@@ -2,6 +2,7 @@ package dev.lockstep.topology;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.function.Consumer;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.slf4j.Logger;
@@ -16,33 +17,33 @@ public final class TypedPath {
     private TypedPath() {}
 
     /**
-     * Reads a leading {@code ~} as the home folder.
+     * Reads a leading {@code ~} as the home folder. Anything else that only a shell knows stays as it is, with a warning.
      *
-     * @throws IllegalArgumentException if it is no path, or begins with something else that only a shell knows
+     * @throws IllegalArgumentException if it is no path
      */
     public static Path of(String text) {
-        return of(text, Path.of(""), System.getenv().getOrDefault("HOME", System.getProperty("user.home", "")));
+        String home = System.getenv().getOrDefault("HOME", System.getProperty("user.home", ""));
+        return of(text, Path.of(""), home, LOG::warn);
     }
 
-    static Path of(String text, Path workingFolder, String home) {
+    static Path of(String text, Path workingFolder, String home, Consumer<String> warn) {
         Matcher parts = FOR_A_SHELL.matcher(text);
         if (!parts.matches()) {
             return Path.of(text);
         }
         String first = parts.group(1);
-        // Earlier releases made such folders, and a backup or a spool may be in one.
-        if (Files.exists(workingFolder.resolve(text))) {
-            LOG.warn("Using {} in the working folder, since it exists. Write ./{} to keep it, or move it", text, text);
-            return Path.of(text);
-        }
+        String why;
         if (!first.equals("~")) {
-            throw new IllegalArgumentException(
-                    "the path begins with " + first + ", which only a shell expands; write the full path");
+            why = "only a shell expands " + first;
+        } else if (Files.exists(workingFolder.resolve(text))) {
+            why = "it exists there"; // earlier releases made such folders, and a backup or a spool may be in one
+        } else if (!Path.of(home).isAbsolute()) {
+            why = "this user has no home";
+        } else {
+            return Path.of(home, text.substring(1));
         }
-        if (!Path.of(home).isAbsolute()) {
-            throw new IllegalArgumentException(
-                    "the path begins with ~, but this user has no home; write the full path");
-        }
-        return Path.of(home, text.substring(1));
+        warn.accept("Using " + text + " in the working folder, since " + why + ". Write the full path, or ./" + text
+                + " if you mean that");
+        return Path.of(text);
     }
 }
