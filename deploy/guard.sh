@@ -1,6 +1,6 @@
 #!/bin/sh
 # Keeps a Redis or Valkey primary that comes back empty from emptying its replicas. The manual is docs/guard.md.
-# It runs in dash and in busybox, needs redis-cli or valkey-cli, sleep and date, writes no file, and changes no server.
+# It runs in dash and in busybox, needs redis-cli or valkey-cli, sleep, date, stat and tail, writes no file, and changes no server.
 
 usage() {
   printf '%s\n' "Usage: guard.sh --self HOST:PORT OPTION... [-- SERVER ARGUMENT...]
@@ -13,6 +13,7 @@ Then it prints what to add to the server's arguments: nothing, or --replicaof HO
   --name NAME            The name under which the sentinels monitor the primary
   --cluster FILE         This is a node of a Redis Cluster, and FILE is its nodes.conf, which may be missing
   --data PATH            Where this server keeps its data: its appendonlydir, its appendonly.aof or its dump.rdb
+  --trust-log            The append-only file has every write, as with appendfsync always: do not wait for a failover
   --wait SECONDS         How long to wait in all; default 60
   --timeout SECONDS      How long to wait for one answer; default 2
   --first                For the primary, at the very first start: start it after the wait instead of ending with 4
@@ -291,8 +292,8 @@ has_keys() {
   return 1
 }
 
-# Sets own to log or snapshot, if the files of this server have keys; written, to the time of their last write; and plain, if the log
-# has no snapshot as its base.
+# Sets own to log or snapshot, if the files of this server have keys; latest and written, to the file and the time of the last write; and
+# plain, if the log has no snapshot as its base.
 inspect_disk() {
   set +f
   set -- "$data" "$data"/*.base.* "$data"/*.incr.aof
@@ -300,7 +301,7 @@ inspect_disk() {
   for file; do
     [ -f "$file" ] || continue
     case $file in *.base.aof) plain=yes ;; esac
-    if value=$(date -r "$file" +%s) && [ "$value" -gt "$written" ]; then written=$value; fi
+    if value=$(date -r "$file" +%s) && [ "$value" -ge "$written" ]; then latest=$file written=$value; fi
   done 2> /dev/null
   for file; do
     [ -f "$file" ] || continue
@@ -312,6 +313,32 @@ inspect_disk() {
     return
   done
 }
+
+# Whether its input ends within a command. A value may have line ends of its own, so only too few lines tell.
+is_torn() {
+  left=0
+  while IFS= read -r line; do
+    left=$((left - 1))
+    case $line in \*[1-9]"$cr" | \*[1-9][0-9]"$cr") line=${line#?} && left=$((${line%?} * 2)) ;; esac
+  done
+  [ -n "$line" ] || [ "$left" -gt 0 ]
+}
+
+# Sets flaw, if the log may lack writes that a replica has. When only the process has died, the log has more than a replica that lags.
+suspect_log() {
+  flaw=''
+  # A replica that lost its link before the log's last write has nothing newer.
+  if [ -n "$trust" ] || [ "$last_heard" = 0 ] || [ "$last_heard" -lt $((written - 5)) ]; then return; fi
+  if [ "$last_heard" -gt $((written + 5)) ]; then
+    flaw='ends before the replica lost its link'
+  elif [ "$(stat -c %Z "$latest")" -gt "$written" ]; then
+    flaw='was copied or moved after its last write'
+  elif IFS=. read -r value line < /proc/uptime && [ $((now - value)) -gt "$written" ]; then
+    flaw='was last written before this machine started'
+  elif tail -c 65536 "$latest" | LC_ALL=C is_torn; then
+    flaw='ends within a command'
+  fi
+} 2> /dev/null
 
 # field NAME: sets value, from the reply to INFO.
 field() {
@@ -497,9 +524,8 @@ judge_alone() {
   certificates="${cacert:+ --cacert '$cacert'}${cert:+ --cert '$cert'}${key:+ --key '$key'}"
   promotion=${holder:+$1 ${cli##*/} -h ${holder%:*} -p ${holder##*:}${tls:+ --tls}$certificates $2}
   if [ "$own" = log ] && [ -n "$may_lead" ]; then
-    # Nothing tells whether a log is whole. So a replica goes first, unless it had lost its link before the log's last write.
-    [ "$last_heard" = 0 ] || [ "$last_heard" -lt $((written - 5)) ] ||
-      doubt="${unsure:-The replica $holder holds the data, and has not taken over.} The log $data may lack the latest writes."
+    suspect_log
+    doubt=${flaw:+${unsure:-The replica $holder holds the data, and has not taken over.} The log $data $flaw, so it may lack writes.}
     verdict 0 "${doubt:+$doubt }This server has its data in $data, and starts $how.${refused:+ But these refuse the guard: $refused}" \
       "${first_file:+To start from the log now, $go_first. }$promotion"
     [ -z "$doubt" ] || [ $((now - last_heard)) -ge "$failover_takes" ] ||
@@ -653,7 +679,7 @@ stop_clock() {
 } 2> /dev/null
 
 selves='' peers='' sentinels='' name='' nodes_file='' data='' patience=60 timeout=2 first='' first_file='' cli='' clock='' own=''
-user='' sentinel_user='' tls='' cacert='' cert='' key='' written=0 plain=''
+user='' sentinel_user='' tls='' cacert='' cert='' key='' written=0 latest='' plain='' trust=''
 while [ $# -gt 0 ]; do
   option=$1
   shift
@@ -661,6 +687,7 @@ while [ $# -gt 0 ]; do
     --) if [ $# -gt 0 ]; then break; else misuse "Expected the server's command after --."; fi ;;
     -h | --help) usage && exit ;;
     --first) first=yes && continue ;;
+    --trust-log) trust=yes && continue ;;
     --tls) tls=yes && continue ;;
     -a* | --pass*) misuse "A password on a command line is visible to all. Put it in REDISCLI_AUTH." ;;
     --*=*) value=${option#*=} option=${option%%=*} ;;

@@ -109,7 +109,7 @@ class GuardIT {
             primary.command("SAVE");
             writeAndKill(primary, replica);
 
-            guard(options + log).with(0, "has its data in").with(0, "may lack the latest writes");
+            guard(options + log).with(0, "has its data in");
             guard(options + "empty.aof").with(3, "holds the data");
             guard(options + "missing").with(3, "holds the data");
             guard(options + snapshot).with(3, "may be older");
@@ -194,7 +194,8 @@ class GuardIT {
 
             String options = "--wait 0 " + among(primary, replica) + " --cluster missing.conf";
             Path log = log(redis.directory().resolve(primary.name()));
-            guard(options + " --wait 10 --data " + log).with(0, "may lack the latest writes. Waiting");
+            shell("cp -R '" + log + "' old.aof && find old.aof -exec touch -t 200001010000 {} +").with(0, "");
+            guard(options + " --wait 10 --data old.aof").with(0, "may lack writes. Waiting");
             paste(guard(options).with(3, "CLUSTER FAILOVER TAKEOVER"));
             startInCluster(redis, primary, replica);
         }

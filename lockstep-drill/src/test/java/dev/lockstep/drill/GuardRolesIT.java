@@ -11,6 +11,8 @@ import dev.lockstep.local.LocalServer;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
+import java.time.Instant;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.Callable;
@@ -58,7 +60,7 @@ class GuardRolesIT {
             sentinels.forEach(sentinel -> downAfter(sentinel, 600_000));
             former.kill();
             String older = group + withLog(redis, former);
-            guard(older).with(3, "may lack the latest writes");
+            guard(older).with(3, "may lack writes");
             sentinels.forEach(sentinel -> downAfter(sentinel, 1000));
             until(() -> sentinels.stream().allMatch(sentinel -> info(sentinel).contains("=" + address(promoted))));
             promoted.command("SET", "newer", "value");
@@ -161,16 +163,28 @@ class GuardRolesIT {
             LocalServer primary = redis.primary();
             LocalServer replica = redis.replicas().get(0);
             write(primary, replica);
+            String set = "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$1\r\nv\r\n";
+            String whole = "*2\r\n$6\r\nSELECT\r\n$1\r\n0\r\n" + set;
+            Files.writeString(folder.resolve("torn.aof"), whole + set.substring(0, 10));
+            Files.writeString(folder.resolve("short.aof"), whole + set.substring(0, 13));
+            Files.setLastModifiedTime(
+                    Files.writeString(folder.resolve("copied.aof"), whole),
+                    FileTime.from(Instant.now().minusSeconds(2)));
             primary.kill();
             // Nothing answers at the primary's address.
             String options = "--wait 0 --name mymaster --sentinel " + address(primary) + " --peer " + address(replica)
                     + withLog(redis, primary);
 
-            guard(options).with(0, "may lack the latest writes").with(0, "has its data in");
-            // A replica that was cut off before the last write, or has restarted, has nothing newer.
-            shell().run("find *.aof -exec touch -t 203701010000 {} +").with(0, "");
-            assertThat(guard(options).with(0, "has its data in").said()).doesNotContain("may lack");
-            shell().run("find *.aof -exec touch -t 200001010000 {} +").with(0, "");
+            guard(options).with(0, "ends before the replica lost its link").with(0, "has its data in");
+            for (String suspect : List.of("torn.aof", "short.aof", "copied.aof")) {
+                guard(options + " --data " + suspect).with(0, "may lack writes");
+            }
+            until(() -> info(replica).contains("master_link_status:down"));
+            Files.writeString(folder.resolve("whole.aof"), whole);
+            for (String trusted : List.of(" --data whole.aof", " --trust-log")) {
+                assertThat(guard(options + trusted).with(0, "has its data in").said()).doesNotContain("may lack");
+            }
+            // A replica that has restarted has only files of its own.
             replica.kill();
             replica.restart();
             assertThat(guard(options).with(0, "has its data in").said()).doesNotContain("may lack");
