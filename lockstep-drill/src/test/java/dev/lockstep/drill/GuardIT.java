@@ -194,7 +194,8 @@ class GuardIT {
 
             String options = "--wait 0 " + among(primary, replica) + " --cluster missing.conf";
             Path log = log(redis.directory().resolve(primary.name()));
-            shell("cp -R '" + log + "' old.aof && find old.aof -exec touch -t 200001010000 {} +").with(0, "");
+            shell("cp -R '" + log + "' old.aof && find old.aof -exec touch -t 200001010000 {} +")
+                    .with(0, "");
             guard(options + " --wait 10 --data old.aof").with(0, "may lack writes. Waiting");
             paste(guard(options).with(3, "CLUSTER FAILOVER TAKEOVER"));
             startInCluster(redis, primary, replica);

@@ -155,7 +155,8 @@ class GuardRecipesIT {
         ask(restored, "SET newest value");
         awaitKeys(SERVERS, 3);
         kill(restored);
-        shell().run("rm -r " + restored + " && sleep 1 && cp -Rp older " + restored).with(0, "");
+        shell().run("rm -r " + restored + " && sleep 1 && cp -Rp older " + restored)
+                .with(0, "");
         start(List.of(restored));
         awaitKeys(SERVERS, 3);
 

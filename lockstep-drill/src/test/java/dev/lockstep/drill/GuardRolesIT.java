@@ -182,7 +182,8 @@ class GuardRolesIT {
             until(() -> info(replica).contains("master_link_status:down"));
             Files.writeString(folder.resolve("whole.aof"), whole);
             for (String trusted : List.of(" --data whole.aof", " --trust-log")) {
-                assertThat(guard(options + trusted).with(0, "has its data in").said()).doesNotContain("may lack");
+                assertThat(guard(options + trusted).with(0, "has its data in").said())
+                        .doesNotContain("may lack");
             }
             // A replica that has restarted has only files of its own.
             replica.kill();
