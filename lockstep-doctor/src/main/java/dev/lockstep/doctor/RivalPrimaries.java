@@ -51,7 +51,7 @@ record RivalPrimaries(ObservedFacts facts, List<Server> all) {
     private String choices() {
         Cure cure = new Cure()
                 .then(
-                        "You must decide: more than one has data of its own, and a server that becomes a replica loses all of its"
+                        "You must decide: more than one may have data of its own, and a server that becomes a replica loses all of its"
                                 + " keys. First save each one to a file in this folder:");
         List<Server> holders = all.stream().filter(server -> server.keys() > 0).toList();
         for (Server holder : holders) {

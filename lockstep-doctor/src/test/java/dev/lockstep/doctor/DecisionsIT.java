@@ -90,6 +90,8 @@ class DecisionsIT extends InEachSetUp {
             String cure = cure(group, "wrong-role");
             shell.paste(cure);
 
+            assertThat(cure)
+                    .containsSubsequence("To keep 127.0.0.1:" + primary.port(), "To keep 127.0.0.1:" + rival.port());
             assertThat(cure).contains("You must decide", "and lose 2 keys of", "and lose 1 key of");
             assertThat(Stream.of(primary, rival).map(server -> server.command("DBSIZE")))
                     .containsExactly(1L, 2L);

@@ -78,10 +78,11 @@ class ServingIT {
         try (LocalDeployment pair = LocalRedis.standalone().replicas(1).start();
                 LocalDeployment further = LocalRedis.standalone().start()) {
             LocalServer replica = pair.replicas().get(0);
+            LocalServer last = further.primary();
             pair.primary().command("EVAL", "for i = 1, 500 do redis.call('SET', i, i) end", "0");
             Patient.awaitFollowing(replica, pair.primary());
-            further.primary().command("REPLICAOF", replica.host(), Integer.toString(replica.port()));
-            Patient.awaitFollowing(further.primary(), replica);
+            last.command("REPLICAOF", replica.host(), Integer.toString(replica.port()));
+            Patient.awaitFollowing(last, replica);
             Patient.set(replica, "replica-read-only", "no");
             replica.command("FLUSHALL");
 
@@ -91,8 +92,7 @@ class ServingIT {
             assertThat(report.notChecked())
                     .filteredOn(rule -> rule.code().equals("replica-down"))
                     .singleElement()
-                    .satisfies(rule -> assertThat(rule.where())
-                            .endsWith(":" + further.primary().port()));
+                    .satisfies(rule -> assertThat(rule.where()).endsWith(":" + last.port()));
             replica.restartEmpty();
             Patient.awaitFollowing(replica, pair.primary());
         }

@@ -233,8 +233,8 @@ Which of them has the data is not known while one is loading, or does not answer
     有服务器正在加载数据或不响应 INFO，暂时无法判断数据在哪一台上
 Ask again later
     请稍后再检查
-You must decide: more than one has data of its own, and a server that becomes a replica loses all of its keys
-    需要由你决定：不止一台服务器有独有的数据，而改为副本的服务器会丢失它所有的键
+You must decide: more than one may have data of its own, and a server that becomes a replica loses all of its keys
+    需要由你决定：不止一台服务器可能有独有的数据，而改为副本的服务器会丢失它所有的键
 First save each one to a file in this folder
     请先把每一台的数据保存到当前目录
 + {} keys of {}
