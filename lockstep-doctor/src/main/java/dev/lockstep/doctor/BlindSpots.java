@@ -1,11 +1,13 @@
 package dev.lockstep.doctor;
 
-import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.NodeAddress;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.regex.Pattern;
+import java.util.stream.LongStream;
 import java.util.stream.Stream;
 
 /** The rules whose silence proves nothing, since a server refuses their questions or an endpoint hides what they look at. */
@@ -59,6 +61,9 @@ final class BlindSpots {
             "replica-buffer-small", "client-output-buffer-limit",
             "replication-timeout-short", "repl-timeout");
 
+    /** A tool that follows the stream announces the port 0, and is no server. */
+    private static final Pattern ATTACHED = Pattern.compile("ip=([^,\\s]+),port=([1-9]\\d{0,4}),");
+
     private BlindSpots() {}
 
     /** One reason for each rule and place. */
@@ -100,7 +105,9 @@ final class BlindSpots {
             reasons.put(primary.where().name(), "a login at this address may reach any of several servers");
         }
         if (code.equals("replica-down")) {
-            shard.replicas().forEach(replica -> ofChain(facts, replica, reasons));
+            shard.replicas().stream()
+                    .filter(replica -> !replica.isPrimary())
+                    .forEach(replica -> ofChain(facts, replica, reasons));
         }
         if (OF_REPLICAS.contains(code)) {
             shard.replicas()
@@ -111,8 +118,11 @@ final class BlindSpots {
 
     /** Only the replicas of a primary are members, so nobody misses one of these. */
     private static void ofChain(ObservedFacts facts, Server replica, Map<String, String> reasons) {
-        replica.attached().stream()
-                .map(ReplicationInfo.AttachedReplica::address)
+        LongStream.range(0, replica.info().number("connected_slaves", 0))
+                .mapToObj(i -> ATTACHED.matcher(replica.info().text("slave" + i)))
+                .filter(line -> line.lookingAt() && Integer.parseInt(line.group(2)) <= 0xFFFF)
+                .map(line -> new NodeAddress(line.group(1), Integer.parseInt(line.group(2))))
+                .map(facts.deployment().addressTranslation())
                 .filter(address -> facts.servers().map(Server::address).noneMatch(address::equals))
                 .forEach(address -> reasons.put(
                         address.toString(),
