@@ -14,6 +14,7 @@ Then it prints what to add to the server's arguments: nothing, or --replicaof HO
   --cluster FILE         This is a node of a Redis Cluster, and FILE is its nodes.conf, which may be missing
   --data PATH            Where this server keeps its data: its appendonlydir, its appendonly.aof or its dump.rdb
   --trust-log            The append-only file has every write, as with appendfsync always: do not wait for a failover
+  --sentinel-files       The sentinels keep their files: do not trust those that seem to have lost them
   --wait SECONDS         How long to wait in all; default 60
   --timeout SECONDS      How long to wait for one answer; default 2
   --first                For the primary, at the very first start: start it after the wait instead of ending with 4
@@ -439,7 +440,7 @@ find_holder() {
 
 # Sets named to the primary that most of the sentinels name that answer, and adds the servers that they know to members.
 # Sets certain if they are half of all or more: a failover needs a majority, so one of them has taken part in the last one.
-# Sets fresh instead, if too few of them know this server as a replica, or any replica of it: they may have lost their files.
+# With --sentinel-files it sets fresh instead, if too few of them know this server as a replica, or any replica of it: they may have lost their files.
 ask_sentinels() {
   votes='' informed='' listed=0
   for sentinel in $sentinels; do
@@ -477,7 +478,7 @@ ask_sentinels() {
   if [ $(($(count "$named" "$informed") * 2)) -ge "$listed" ]; then
     certain=yes
   elif [ $(($(count "$named" "$votes") * 2)) -ge "$listed" ]; then
-    fresh=yes
+    if [ -n "$kept" ]; then fresh=yes; else certain=yes unvouched=yes; fi
   fi
   members="$named $votes $members"
   # The sentinels that answer have told which servers there are, so the silent ones hide nothing.
@@ -679,7 +680,7 @@ stop_clock() {
 } 2> /dev/null
 
 selves='' peers='' sentinels='' name='' nodes_file='' data='' patience=60 timeout=2 first='' first_file='' cli='' clock='' own=''
-user='' sentinel_user='' tls='' cacert='' cert='' key='' written=0 latest='' plain='' trust=''
+user='' sentinel_user='' tls='' cacert='' cert='' key='' written=0 latest='' plain='' trust='' kept=''
 while [ $# -gt 0 ]; do
   option=$1
   shift
@@ -688,6 +689,7 @@ while [ $# -gt 0 ]; do
     -h | --help) usage && exit ;;
     --first) first=yes && continue ;;
     --trust-log) trust=yes && continue ;;
+    --sentinel-files) kept=yes && continue ;;
     --tls) tls=yes && continue ;;
     -a* | --pass*) misuse "A password on a command line is visible to all. Put it in REDISCLI_AUTH." ;;
     --*=*) value=${option#*=} option=${option%%=*} ;;
@@ -765,7 +767,7 @@ forgot='The sentinels do not know this group as it was, and may have lost their 
 go_first=${first_file:+make the file $first_file} && go_first=${go_first:-add --first}
 while :; do
   looked='' alive='' answered='' primaries='' replicas='' holder='' unsure='' silent='' busy='' refused='' arguments=''
-  restarted='' named_self='' how='as configured' may_lead=yes doubt=''
+  restarted='' named_self='' how='as configured' may_lead=yes doubt='' unvouched=''
   if [ -n "$nodes_file" ]; then judge_cluster; else judge_group; fi
   case $code$doubt in 0 | 5) break ;; esac
   case $code in 0 | 4) if [ -e "$first_file" ]; then first=yes && break; fi ;; esac
@@ -787,6 +789,7 @@ if [ "$code" != 0 ]; then
   [ -z "$promote" ] || printf '%s %s\n' "${promote%:*}" "${promote##*:}"
   exit "$code"
 fi
+[ -z "$unvouched" ] || [ -z "$own" ] || say "$forgot They may name a server with older data: see --sentinel-files."
 [ $# = 0 ] || start "$@"
 say "$text"
 [ -z "$arguments" ] || printf '%s\n' "$arguments"

@@ -15,7 +15,7 @@ x-server: &server
     - |
       exec sh /guard/guard.sh --self "$$SELF:6379" --peer 172.28.0.11:6379,172.28.0.12:6379,172.28.0.13:6379 \
         --sentinel 172.28.0.21:26379,172.28.0.22:26379,172.28.0.23:26379 --name mymaster \
-        --data appendonlydir --wait 3600 --first-file first \
+        --data appendonlydir --sentinel-files --wait 3600 --first-file first \
         -- docker-entrypoint.sh redis-server --port 6379 --replica-announce-ip "$$SELF" --appendonly yes \
         --requirepass "$$REDISCLI_AUTH" --masterauth "$$REDISCLI_AUTH"
 

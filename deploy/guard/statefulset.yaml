@@ -58,7 +58,7 @@ spec:
             - |
               exec sh /guard/guard.sh --self "$SELF:6379" --peer redis-0.redis:6379,redis-1.redis:6379,redis-2.redis:6379 \
                 --sentinel sentinel-0.sentinel:26379,sentinel-1.sentinel:26379,sentinel-2.sentinel:26379 --name mymaster \
-                --data appendonlydir --wait 3600 --first-file first \
+                --data appendonlydir --sentinel-files --wait 3600 --first-file first \
                 -- docker-entrypoint.sh redis-server --port 6379 --replica-announce-ip "$SELF" --appendonly yes \
                 --requirepass "$REDISCLI_AUTH" --masterauth "$REDISCLI_AUTH"
           # No liveness probe, which would end a guard that waits.

@@ -4,8 +4,6 @@ import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Electorate;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.ReplicationInfo;
-import dev.lockstep.topology.Role;
 import dev.lockstep.topology.SentinelView;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.SlotTable;
@@ -60,7 +58,7 @@ final class Interview {
         List<SentinelView> views = watcher.sentinels();
         NodeAddress named = named(views);
         List<CompletableFuture<ShardServers>> shards = seen.shards().stream()
-                .map(shard -> copies(asNamed(placed(shard, named), views), questions, patient))
+                .map(shard -> copies(placed(shard, named), questions, patient))
                 .toList();
         List<CompletableFuture<Sentinel>> sentinels =
                 views.stream().map(view -> sentinel(view, questions, patient)).toList();
@@ -154,29 +152,6 @@ final class Interview {
                 .max(Map.Entry.comparingByValue())
                 .map(Map.Entry::getKey)
                 .orElse(null);
-    }
-
-    /**
-     * A watcher that has just started takes a replica that was detached by hand for the winner of a failover. There was none if the
-     * sentinels that answer are a majority, and all name another primary that is well.
-     */
-    static Shard asNamed(Shard shard, List<SentinelView> sentinels) {
-        List<SentinelView> answering =
-                sentinels.stream().filter(SentinelView::reachable).toList();
-        for (Node node : shard.replicas()) {
-            boolean named = !answering.isEmpty()
-                    && answering.stream()
-                            .allMatch(sentinel -> node.address().equals(sentinel.primary())
-                                    && sentinel.flags().equals("master")
-                                    && 2 * answering.size() > sentinel.otherSentinels() + 1);
-            ReplicationInfo info = node.info();
-            if (named && shard.primary() != null && node.reachable() && info != null && info.role() == Role.PRIMARY) {
-                List<Node> others =
-                        shard.nodes().filter(other -> !other.equals(node)).toList();
-                return new Shard(shard.name(), shard.slots(), shard.epoch(), node, others);
-            }
-        }
-        return shard;
     }
 
     /**

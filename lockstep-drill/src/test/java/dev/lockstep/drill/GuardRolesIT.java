@@ -113,9 +113,10 @@ class GuardRolesIT {
             guard(group + second).with(0, "starts as its replica");
 
             sentinel.command("SENTINEL", "RESET", "mymaster");
-            guard(group + second).with(3, "may have lost their files");
+            guard(group + second).with(0, "see --sentinel-files");
+            guard("--sentinel-files " + group + second).with(3, "may have lost their files");
             primary.kill();
-            guard(group + first).with(4, "may have lost their files");
+            guard("--sentinel-files " + group + first).with(4, "may have lost their files");
             guard(alone + first).with(0, "starts as the primary");
         }
     }

@@ -121,7 +121,11 @@ record PrimaryDecision(PrimaryBelief belief, @Nullable String why) {
             return new PrimaryDecision(before, null);
         }
         PrimaryBelief start = new PrimaryBelief(named.address(), false, historyOf(named), word.epoch(), now, Set.of());
-        PrimaryDecision newer = successor(start, named, evidence, now);
+        // While the sentinels agree on a primary that is well, a second one is a replica that somebody has detached.
+        boolean agreed = evidence.words().size() > 1
+                && evidence.majority() != null
+                && evidence.words().stream().allMatch(other -> other.primary().equals(word.primary()));
+        PrimaryDecision newer = agreed && named.answersAsPrimary() ? null : successor(start, named, evidence, now);
         if (newer != null) {
             return newer;
         }

@@ -156,6 +156,18 @@ class PrimaryDecisionTest {
         }
 
         @Test
+        void does_not_prefer_a_detached_replica_to_the_primary_that_all_sentinels_name() {
+            says(A, 5);
+            says(A, 5);
+            primary(A, "h", null);
+            primary(B, "hb", "h");
+            assertThat(decide(PrimaryBelief.NONE, SOON).primary()).isEqualTo(A);
+
+            silent(A, "h");
+            assertThat(decide(PrimaryBelief.NONE, SOON).primary()).isEqualTo(B);
+        }
+
+        @Test
         void does_not_prefer_a_node_of_an_unrelated_history() {
             says(A, 5);
             primary(A, "h", null);

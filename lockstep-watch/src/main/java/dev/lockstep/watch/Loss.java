@@ -49,6 +49,9 @@ record Loss(
                 : String.format(Locale.ROOT, "%,d keys became %,d", keysBefore, keysAfter);
         String lost =
                 writes == 0 ? keys : String.format(Locale.ROOT, "at least %,d writes are lost, and %s", writes, keys);
+        if (writes == 0 && keysAfter >= keysBefore) {
+            lost = String.format(Locale.ROOT, "more than half of the memory is gone, and %s", keys);
+        }
         String how = switch (cause) {
             case FLUSH -> "primary " + server + " was flushed";
             case RESTART -> "primary " + server + " came back from a restart without its latest data";

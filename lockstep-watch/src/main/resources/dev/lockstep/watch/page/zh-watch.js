@@ -201,6 +201,8 @@ its INFO does not count its keys
     键数从 {1} 变为 {2}
 1 key became {}
     键数从 1 变为 {1}
+more than half of the memory is gone, and {}
+    内存占用减少了一半以上，{1}
 at least {} writes are lost, and {}
     至少丢失 {1} 次写入，{2}
 primary {} was flushed
