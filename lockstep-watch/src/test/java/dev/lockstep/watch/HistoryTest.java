@@ -74,6 +74,35 @@ class HistoryTest {
     }
 
     @Test
+    void theSamplesWithDataAndAlarmsOpen() throws IOException {
+        Path samples = Path.of("src/test/resources/dev/lockstep/watch");
+        Files.copy(samples.resolve("alarms-format-1.json"), folder.resolve("alarms.json"));
+        assertThat(new AlarmFile(folder)
+                        .load()
+                        .receivers()
+                        .get("slack 127.0.0.1:6482")
+                        .waiting())
+                .extracting(each -> each.alarm().finding().code())
+                .containsExactly("data-lost", "replica-down");
+        Files.delete(folder.resolve("alarms.json"));
+
+        Stored stored = opened(Files.readString(samples.resolve("history-format-1-with-data.json")));
+        DataHistory data = new DataHistory(stored.history().data());
+        assertThat(data.losses()).extracting(Loss::keysBefore).containsExactly(100L);
+        assertThat(data.columns(
+                                Range.MINUTES,
+                                Instant.parse("2026-12-30T01:57:00Z").toEpochMilli())
+                        .get(0)
+                        .keys())
+                .startsWith(100)
+                .endsWith(0);
+        assertThat(stored.replicas()).extracting(ReplicaRules.Known::address).containsExactly("127.0.0.1:6480");
+        assertThat(Watching.codes(stored.told()))
+                .contains("data-lost", "replica-down")
+                .doesNotContain("no-fence");
+    }
+
+    @Test
     void format1OpensAlsoWithFewerOrMoreFields() throws IOException {
         Stored stored = opened(sample());
         assertThat(file()).hasFileName("shop-fb54f3c5.json");
