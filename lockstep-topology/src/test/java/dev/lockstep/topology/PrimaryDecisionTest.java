@@ -147,22 +147,13 @@ class PrimaryDecisionTest {
         }
 
         @Test
-        void prefers_a_node_that_continues_the_history_of_the_named_one() {
+        void prefers_a_node_that_continues_the_named_one_unless_all_sentinels_name_that() {
             says(A, 5);
             primary(A, "h", null);
             primary(B, "hb", "h");
-
             assertThat(decide(PrimaryBelief.NONE, SOON).primary()).isEqualTo(B);
-        }
-
-        @Test
-        void does_not_prefer_a_detached_replica_to_the_primary_that_all_sentinels_name() {
             says(A, 5);
-            says(A, 5);
-            primary(A, "h", null);
-            primary(B, "hb", "h");
             assertThat(decide(PrimaryBelief.NONE, SOON).primary()).isEqualTo(A);
-
             silent(A, "h");
             assertThat(decide(PrimaryBelief.NONE, SOON).primary()).isEqualTo(B);
         }
