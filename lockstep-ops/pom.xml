@@ -87,6 +87,21 @@
                     <exclude>META-INF/licenses/libraries/postgresql/**</exclude>
                   </excludes>
                 </filter>
+                <filter>
+                  <!-- These serve Kotlin, GraalVM, and libraries that the jar does not have. -->
+                  <artifact>*:*</artifact>
+                  <excludes>
+                    <exclude>io/lettuce/core/**/coroutines/**</exclude>
+                    <exclude>META-INF/native-image/**</exclude>
+                    <exclude>io/micrometer/core/instrument/binder/grpc/**</exclude>
+                    <exclude>io/micrometer/core/instrument/binder/httpcomponents/**</exclude>
+                    <exclude>io/micrometer/core/instrument/binder/jersey/**</exclude>
+                    <exclude>io/micrometer/core/instrument/binder/jetty/**</exclude>
+                    <exclude>io/micrometer/core/instrument/binder/kafka/**</exclude>
+                    <exclude>io/micrometer/core/instrument/binder/mongodb/**</exclude>
+                    <exclude>io/micrometer/core/instrument/binder/okhttp3/**</exclude>
+                  </excludes>
+                </filter>
               </filters>
             </configuration>
           </execution>

@@ -21,9 +21,11 @@ import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.BeforeEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
 /** What an application notices, and what it does not, while nodes of a Redis Cluster die, freeze and return. */
+@Tag("long")
 class ClusterFailoverIT {
 
     private LocalDeployment redis;

@@ -12,11 +12,13 @@ import dev.lockstep.local.LocalServer;
 import dev.lockstep.topology.Promise;
 import java.time.Duration;
 import org.junit.jupiter.api.AfterEach;
+import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.params.ParameterizedTest;
 import org.junit.jupiter.params.provider.EnumSource;
 
 /** Replicas that cannot be reached count by their primary's word, and each replica counts once. */
+@Tag("long")
 class HiddenReplicasIT {
 
     private static final Duration BRIEFLY = Duration.ofMillis(1500);
