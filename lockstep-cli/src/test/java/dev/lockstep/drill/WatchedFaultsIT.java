@@ -125,9 +125,9 @@ class WatchedFaultsIT {
             servers.strike(loop, Duration.ZERO, () -> {
                 if (writers.longestSilence() >= OUTAGE_NANOS) {
                     outage.set(true);
-                    if (watch.isGreen() && writers.longestSilence() >= OUTAGE_NANOS) { // it may just have ended
-                        problems.add("the page was green in an outage, after "
-                                + writers.longestSilence() / 1_000_000_000 + " s");
+                    // The writers try every 200 ms, so watch may see the end of an outage before they do.
+                    if (watch.isGreen() && !takesWrites(deployment)) {
+                        problems.add("the page was green in an outage");
                     }
                 }
             });
@@ -181,6 +181,11 @@ class WatchedFaultsIT {
         if (deployment.sentinels().isEmpty()) {
             deployment.dataNodes().forEach(node -> node.command("CONFIG", "SET", "cluster-node-timeout", "6500"));
         }
+    }
+
+    private static boolean takesWrites(LocalDeployment deployment) {
+        return TAGS.stream()
+                .allMatch(tag -> deployment.dataNodes().stream().anyMatch(server -> attempt(server, "SET", tag, "1")));
     }
 
     private static boolean attempt(LocalServer server, String... command) {
