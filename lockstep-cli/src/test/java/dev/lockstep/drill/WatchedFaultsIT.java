@@ -74,14 +74,14 @@ class WatchedFaultsIT {
 
     private List<String> strikeAll(DrillSettings.Topology topology) throws IOException, InterruptedException {
         List<String> untold = new ArrayList<>();
-        String bin = System.getProperty("lockstep.server-bin");
+        String bin = System.getProperty("lockstep.server-bin", "");
         for (FaultKind kind : FaultKind.values()) {
             String name = topology.id() + " " + kind.id();
             if (kind.fits(topology)
                     && kind != FaultKind.PAUSE_APP
                     && name.matches(System.getProperty("lockstep.faults", ".*"))) {
                 try (DrilledServers servers = DrilledServers.start(
-                        topology, bin == null ? null : Path.of(bin), System::nanoTime, new DrillListener() {})) {
+                        topology, bin.isEmpty() ? null : Path.of(bin), System::nanoTime, new DrillListener() {})) {
                     String uri = topology == DrillSettings.Topology.ENDPOINT
                             ? servers.behind(DrillEndpoint.USUAL).get(0)
                             : servers.deployment().uri();
