@@ -77,7 +77,7 @@ launch() {
     drill*--workload?database*) options+=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC) ;; # its callers mostly wait
     'drill '*) ;;
     # Without these options, the size of watch would follow the machine's, and it would outlive threads that ran out of memory.
-    'watch '*) options+=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xms24m -Xmn8m
+    'watch '*) options+=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC -Xms28m -Xmn12m
       -XX:MinHeapFreeRatio=15 -XX:MaxHeapFreeRatio=30 -Dio.netty.allocator.type=pooled -XX:+ExitOnOutOfMemoryError) ;;
     *) options+=(-XX:TieredStopAtLevel=1 -XX:+UseSerialGC) ;;
   esac

@@ -58,7 +58,7 @@ final class DataQuestion {
     }
 
     void answered(String info) {
-        if (!info.contains("# Keyspace") && form + 1 < FORMS.size()) {
+        if (info.lastIndexOf("# Keyspace") < 0 && form + 1 < FORMS.size()) {
             form++;
             askedAt = null;
         } else {

@@ -111,6 +111,9 @@ final class Alarms implements AutoCloseable {
      */
     synchronized void findings(String name, List<Issue> before, List<Issue> after, List<Issue> accepted, long now) {
         start();
+        if (isCalm(name) && after.equals(before) && after.stream().noneMatch(this::raisesAlarms)) {
+            return;
+        }
         if (!after.equals(before)) {
             Alarm.between(name, before, after, accepted, least, now).forEach(alarm -> LOG.info("{}", alarm.summary()));
         }
@@ -137,6 +140,13 @@ final class Alarms implements AutoCloseable {
         if (changed) {
             changed();
         }
+    }
+
+    /** Whether nothing of this name is raised, held back or unconfirmed. Most names are like that at most turns. */
+    private boolean isCalm(String name) {
+        return List.of().equals(latest.get(name))
+                && List.of().equals(unconfirmed.get(name))
+                && folding(name).isEmpty();
     }
 
     private List<Issue> unconfirmed(String name, List<Issue> before, List<Issue> seen, long now) {

@@ -3,7 +3,6 @@ package dev.lockstep.watch;
 import dev.lockstep.topology.internal.InfoText;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import java.util.stream.Stream;
@@ -59,11 +58,11 @@ record Census(
 
     /** Null while the server loads its data, or if it is no primary any more. */
     static @Nullable Census of(String server, String text, long now) {
-        InfoText info = new InfoText(text);
-        if (number(info, "loading") == 1 || "slave".equals(info.field("role"))) {
+        Map<String, String> info = new InfoText(text).fields();
+        if (number(info, "loading") == 1 || "slave".equals(info.get("role"))) {
             return null;
         }
-        int keyspace = text.indexOf("# Keyspace");
+        int keyspace = text.lastIndexOf("# Keyspace");
         // Kvrocks shows the keys of its last scan, and none after a start.
         boolean counts = keyspace >= 0 && text.indexOf("# Last", keyspace) < 0;
         Map<Integer, Long> databases = new HashMap<>();
@@ -74,9 +73,10 @@ record Census(
             expiring += group(line, 3);
             ttls += (double) group(line, 3) * group(line, 4);
         }
+        long none = info.containsKey("cmdstat_info") || text.contains("\ncmdstat_") ? 0 : -1;
         long used = number(info, "used_memory");
         long limit = number(info, "maxmemory");
-        boolean full = limit > 0 && used > limit && "noeviction".equals(info.field("maxmemory_policy"));
+        boolean full = limit > 0 && used > limit && "noeviction".equals(info.get("maxmemory_policy"));
         return new Census(
                 now,
                 server,
@@ -98,9 +98,9 @@ record Census(
                 number(info, "aof_current_size"),
                 number(info, "rdb_changes_since_last_save"),
                 number(info, "total_commands_processed"),
-                calls(info, "del") + calls(info, "unlink"),
-                calls(info, "flushall"),
-                calls(info, "flushdb"),
+                calls(info, "del", none) + calls(info, "unlink", none),
+                calls(info, "flushall", none),
+                calls(info, "flushdb", none),
                 number(info, "sync_full"),
                 String.join(
                         " ",
@@ -136,23 +136,23 @@ record Census(
                 && (earlier.aofBytes < 0 ? earlier.changes > 0 : aofBytes < earlier.aofBytes);
     }
 
-    private static long calls(InfoText info, String command) {
+    private static long calls(Map<String, String> info, String command, long none) {
         Matcher line = CALLS.matcher(text(info, "cmdstat_" + command));
-        return line.lookingAt() ? group(line, 1) - group(line, 2) : info.text().contains("\ncmdstat_") ? 0 : -1;
+        return line.lookingAt() ? group(line, 1) - group(line, 2) : none;
     }
 
     private static long group(Matcher line, int group) {
         return line.group(group) == null ? 0 : Long.parseLong(line.group(group));
     }
 
-    private static String text(InfoText info, String name) {
-        return Objects.requireNonNullElse(info.field(name), "");
+    private static String text(Map<String, String> info, String name) {
+        return info.getOrDefault(name, "");
     }
 
-    private static long number(InfoText info, String name) {
+    private static long number(Map<String, String> info, String name) {
         try {
-            return info.number(name, -1);
-        } catch (IllegalArgumentException otherForm) { // of a server that is not Redis
+            return Long.parseLong(info.getOrDefault(name, "-1"));
+        } catch (NumberFormatException otherForm) { // of a server that is not Redis
             return -1;
         }
     }

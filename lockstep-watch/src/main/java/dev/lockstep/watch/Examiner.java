@@ -75,7 +75,7 @@ final class Examiner {
 
     /**
      * @param place how many deployments come before this one
-     * @param done runs after each examination
+     * @param done runs after an examination whose findings must not wait for the next turn
      */
     Examiner(
             int place,
@@ -129,6 +129,7 @@ final class Examiner {
     private void examine(boolean withSetUp) {
         try {
             Snapshot snapshot = observation.settledSnapshot();
+            List<Issue> before = present;
             presentNotChecked = snapshot.notChecked();
             present = Issue.following(
                     present,
@@ -136,9 +137,12 @@ final class Examiner {
                             .ofPresent(present, snapshot.findings(), presentNotChecked),
                     clock.millis());
             issues = Issue.together(present, setUp);
+            boolean news = !examined || !present.equals(before);
             examined = true;
             waited.set(0);
-            done.run();
+            if (news) {
+                done.run();
+            }
             // The rules about the set-up would take a missing primary for a missing setting.
             if (withSetUp && hasPrimaries()) {
                 Report report = observation.setUpReport();

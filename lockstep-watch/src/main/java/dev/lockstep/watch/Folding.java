@@ -92,6 +92,10 @@ final class Folding {
         changes = new ArrayList<>(saved.changes);
     }
 
+    boolean isEmpty() {
+        return held.isEmpty() && changes.isEmpty();
+    }
+
     Saved saved() {
         return new Saved(held, changes);
     }

@@ -208,9 +208,9 @@ final class FollowedDeployment {
         history.data.losses().forEach(loss -> found.add(loss.finding(name)));
         examiner.overdue().ifPresent(found::add);
         found.addAll(silentPrimaries(now));
-        own = Issue.following(Issue.together(examiner.issues(), own), found, now);
+        own = found.isEmpty() ? List.of() : Issue.following(Issue.together(examiner.issues(), own), found, now);
         knownReplicas = replicas.known();
-        return Issue.together(examiner.issues(), own);
+        return own.isEmpty() ? examiner.issues() : Issue.together(examiner.issues(), own);
     }
 
     /** An examination of many servers takes seconds, and the page must not be green meanwhile. Its finding then replaces this one. */

@@ -115,6 +115,11 @@ record Issue(
     }
 
     private static Severity levelOf(String severity) {
-        return Severity.valueOf(severity.toUpperCase(Locale.ROOT));
+        return switch (severity) {
+            case "note" -> Severity.NOTE;
+            case "warn" -> Severity.WARN;
+            case "error" -> Severity.ERROR;
+            default -> throw new IllegalArgumentException("no severity: " + severity);
+        };
     }
 }

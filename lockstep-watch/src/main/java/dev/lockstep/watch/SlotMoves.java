@@ -34,6 +34,13 @@ final class SlotMoves {
 
     /** Takes the present shards, and returns the losses of moves that have ended. */
     List<Loss> follow(List<Shard> present, Function<String, ShardData> data, long now) {
+        if (moves.isEmpty()
+                && present.size() == last.size()
+                && present.stream()
+                        .allMatch(shard -> last.containsKey(shard.name())
+                                && last.get(shard.name()).slots().equals(shard.slots()))) {
+            return List.of();
+        }
         Map<String, Shard> named = present.stream().collect(Collectors.toMap(Shard::name, shard -> shard));
         last.forEach((name, before) -> {
             Shard shard = named.get(name);

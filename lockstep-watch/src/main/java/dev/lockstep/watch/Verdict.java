@@ -9,6 +9,9 @@ import java.util.List;
 record Verdict(List<Issue> findings, List<WatchState.Accepted> accepted) {
 
     static Verdict of(String name, List<Issue> issues, List<Acceptance> acceptances, long now) {
+        if (acceptances.isEmpty()) {
+            return new Verdict(issues, List.of());
+        }
         List<Issue> findings = new ArrayList<>();
         List<WatchState.Accepted> accepted = new ArrayList<>();
         for (Issue issue : issues) {

@@ -47,9 +47,9 @@ public final class Watch implements AutoCloseable {
     private static final long AFTER_THE_POLLS = Duration.ofMillis(150).toNanos();
 
     /** A census costs several polls, so many servers are asked less often. */
-    private static final long CENSUS_MILLIS_PER_SERVER = 25;
+    private static final long CENSUS_MILLIS_PER_SERVER = 50;
 
-    private static final long LONGEST_CENSUS_MILLIS = 5_000;
+    private static final long LONGEST_CENSUS_MILLIS = 9_000;
 
     private static final long WRITE_POLL_MILLIS = 40;
     private static final long SECONDS_TO_END = 5;
