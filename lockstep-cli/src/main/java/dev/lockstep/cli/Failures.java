@@ -109,7 +109,7 @@ final class Failures
         return getExitCode(failure);
     }
 
-    /** Whoever copies the commands of a message may take its sentences along. */
+    /** A user may paste a whole message into a shell, so this makes its sentences harmless there. */
     static String pastable(String message) {
         List<String> lines = message.lines().toList();
         if (lines.stream().noneMatch(Failures::isForShell)) {

@@ -55,7 +55,7 @@ final class FollowedData {
                         new NotChecked(
                                 Loss.CODE,
                                 primary.address().toString(),
-                                "it restarted at " + LossCheck.second(doubted)
+                                "it restarted at " + Loss.second(doubted)
                                         + ", and does not show whether its files had its last changes"));
             }
         } else if (data != null || now - awaited.computeIfAbsent(shard.name(), first -> now) >= LATE_MILLIS) {

@@ -38,6 +38,11 @@ record Loss(
         Json.required(at, shard, label, server, cause, keptUntil);
     }
 
+    /** A loss names its moments in whole seconds, as people type them. */
+    static Instant second(long millis) {
+        return Instant.ofEpochSecond(millis / 1_000);
+    }
+
     Loss with(Instant moment, String name) {
         return new Loss(moment, name, label, server, cause, keysBefore, keysAfter, writes, keptUntil);
     }

@@ -2,7 +2,6 @@ package dev.lockstep.watch;
 
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.SlotRange;
-import java.time.Instant;
 import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.List;
@@ -155,7 +154,7 @@ final class LossCheck {
         long kept = unkept.isEmpty() ? before.at() : unkept.get(0).from();
         return isLost
                 ? new Loss(
-                        second(now.at()),
+                        Loss.second(now.at()),
                         shard.name(),
                         shard.label(),
                         now.server(),
@@ -163,12 +162,8 @@ final class LossCheck {
                         before.keys(),
                         after,
                         writes,
-                        second(kept))
+                        Loss.second(kept))
                 : null;
-    }
-
-    static Instant second(long millis) {
-        return Instant.ofEpochSecond(millis / 1_000);
     }
 
     /** Each key that was deleted after the last census is in the append-only file. */

@@ -196,7 +196,8 @@ final class Outbox {
     Message next(long now) {
         Letter refused = toOvertake;
         toOvertake = null;
-        // At once, so that a receiver that is mended meanwhile still gets its alarms in order.
+        // Watch tries the next alarm at once. After a pause the receiver might work again, and take it before the first
+        // one.
         underWay = refused == null ? null : overtaking(refused);
         if (underWay == null && Math.abs(now - calledAt) >= pause) {
             tidy(now);

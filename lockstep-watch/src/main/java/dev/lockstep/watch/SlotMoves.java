@@ -96,7 +96,7 @@ final class SlotMoves {
         long missing = Math.min(share, move.keys - after);
         return missing >= LossCheck.FEW && missing >= share / 2 && gained < missing / 4
                 ? Optional.of(new Loss(
-                        LossCheck.second(move.until),
+                        Loss.second(move.until),
                         name,
                         move.from.label(),
                         move.counted.server(),
@@ -104,7 +104,7 @@ final class SlotMoves {
                         move.keys,
                         after,
                         0,
-                        LossCheck.second(Math.min(move.counted.at(), move.until - SETTLES_MILLIS))))
+                        Loss.second(Math.min(move.counted.at(), move.until - SETTLES_MILLIS))))
                 : Optional.empty();
     }
 

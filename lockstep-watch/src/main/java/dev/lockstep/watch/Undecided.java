@@ -51,8 +51,8 @@ final class Undecided {
     }
 
     /**
-     * The same for the present. A watch that has just started does not know which of the silent servers was the primary, and would name
-     * a running outage anew.
+     * The same for the present. After a restart, watch does not know which silent server was the primary. So this keeps the old finding
+     * about an outage, and drops the new one, which would raise a second alarm.
      */
     List<Finding> ofPresent(List<Issue> before, List<Finding> found, List<NotChecked> notChecked) {
         List<Issue> kept = before.stream()
@@ -84,9 +84,7 @@ final class Undecided {
     }
 
     private boolean isTold(Finding finding, List<Issue> outages) {
-        if (outages.stream()
-                .anyMatch(
-                        old -> old.code().equals(finding.code()) && old.where().equals(finding.where()))) {
+        if (outages.stream().anyMatch(old -> isAbout(old, finding.code(), finding.where()))) {
             return false;
         }
         return switch (finding.code()) {
@@ -102,15 +100,17 @@ final class Undecided {
         };
     }
 
+    private static boolean isAbout(Issue issue, String code, String where) {
+        return issue.code().equals(code) && issue.where().equals(where);
+    }
+
     private static boolean isAmong(Issue old, List<NotChecked> notChecked) {
-        return notChecked.stream()
-                .anyMatch(rule -> rule.code().equals(old.code()) && rule.where().equals(old.where()));
+        return notChecked.stream().anyMatch(rule -> isAbout(old, rule.code(), rule.where()));
     }
 
     private List<Finding> with(List<Finding> found, Stream<Issue> kept) {
-        Stream<Finding> more = kept.filter(old -> found.stream()
-                        .noneMatch(finding -> finding.code().equals(old.code())
-                                && finding.where().equals(old.where())))
+        Stream<Finding> more = kept.filter(
+                        old -> found.stream().noneMatch(finding -> isAbout(old, finding.code(), finding.where())))
                 .map(old -> old.finding(
                         shards.containsKey(old.server())
                                 ? shards.get(old.server()).name()
