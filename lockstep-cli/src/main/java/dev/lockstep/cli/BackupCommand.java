@@ -39,7 +39,7 @@ import picocli.CommandLine.Option;
             "Example:",
             "  ${ROOT-COMMAND-NAME} backup --from redis-cluster://10.0.0.1:7000 --dir /var/backups/redis"
         })
-final class BackupCommand implements Callable<Integer> {
+public final class BackupCommand implements Callable<Integer> {
     private static final String NOT_IN_IT = "A backup has keys and functions, but no ACL users and no settings.";
     private static final List<String> NOT_FOR_A_MOMENT =
             List.of("--every", "--keep", "--moment-every", "--pack", "--after", "--upload-lag", "--once");
@@ -153,7 +153,7 @@ final class BackupCommand implements Callable<Integer> {
     public Integer call() throws Exception {
         Output output = common.output();
         if (log) {
-            Logging.asService();
+            Log.asService();
         }
         if (release != null) {
             Backup.release(folder, release);

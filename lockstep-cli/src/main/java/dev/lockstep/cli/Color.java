@@ -3,7 +3,7 @@ package dev.lockstep.cli;
 import org.jspecify.annotations.Nullable;
 
 /** When text is coloured. */
-enum Color {
+public enum Color {
     AUTO,
     ALWAYS,
     NEVER;

@@ -7,7 +7,7 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
 
 /** The options that every command has. {@code -h} means help, not the host as in redis-cli: the URI names the host. */
-final class CommonOptions {
+public final class CommonOptions {
 
     @Option(
             names = {"-h", "--help"},
@@ -39,25 +39,25 @@ final class CommonOptions {
     private CommandSpec command;
 
     /** Sets the log level that the options ask for, and returns where to print. */
-    Output output() {
+    public Output output() {
         if (debug || verbose) {
-            Logging.verbose(debug);
+            Log.verbose(debug);
         }
         return new Output(command.commandLine().getOut(), command.commandLine().getErr(), color);
     }
 
     /** The exception for options that conflict or are out of range. It is printed with a hint at the help. */
-    ParameterException misuse(IllegalArgumentException why) {
+    public ParameterException misuse(IllegalArgumentException why) {
         return new ParameterException(command.commandLine(), String.valueOf(why.getMessage()), why);
     }
 
     /** Whether the user typed the option, as opposed to its having its default. */
-    boolean isGiven(String option) {
+    public boolean isGiven(String option) {
         return command.commandLine().getParseResult().hasMatchedOption(option);
     }
 
     /** @throws IllegalArgumentException if the user typed one of these options, which has no meaning for {@code what} */
-    void refuse(List<String> options, String what) {
+    public void refuse(List<String> options, String what) {
         for (String option : options) {
             if (isGiven(option)) {
                 throw new IllegalArgumentException(option + " has no meaning for " + what);
@@ -70,7 +70,7 @@ final class CommonOptions {
     }
 
     /** The value of an option that is given, before it was converted. */
-    String typed(String option) {
+    public String typed(String option) {
         return command.findOption(option).stringValues().get(0);
     }
 }

@@ -27,7 +27,7 @@ import picocli.CommandLine.ParameterException;
  * The option that reads a command's other options from a file. A key is the long name of an option, or the name of the field that takes
  * the positional parameters.
  */
-final class ConfigOption {
+public final class ConfigOption {
 
     @Option(
             names = "--config",

@@ -7,7 +7,7 @@ import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
 /** Reads a deployment URI. It throws picocli's own exception, because for any other picocli prints the URI with its password. */
-final class DeploymentConverter implements ITypeConverter<Deployment> {
+public final class DeploymentConverter implements ITypeConverter<Deployment> {
     private static final String USUAL_PASSWORD = "REDISCLI_AUTH";
     private static final String USUAL_PASSWORD_OF_SENTINELS = "REDIS_SENTINEL_PASSWORD";
 
@@ -30,7 +30,7 @@ final class DeploymentConverter implements ITypeConverter<Deployment> {
      *
      * @param side the prefix of the side's variables, such as {@code LOCKSTEP_SOURCE}
      */
-    static Deployment read(String uri, String side, Map<String, String> environment) {
+    public static Deployment read(String uri, String side, Map<String, String> environment) {
         Map<String, String> own = new HashMap<>(environment);
         prefer(side + "_AUTH", USUAL_PASSWORD, own);
         prefer(side + "_SENTINEL_AUTH", USUAL_PASSWORD_OF_SENTINELS, own);
@@ -45,7 +45,7 @@ final class DeploymentConverter implements ITypeConverter<Deployment> {
     }
 
     /** Reads the URI of the source. */
-    static final class OfSource implements ITypeConverter<Deployment> {
+    public static final class OfSource implements ITypeConverter<Deployment> {
         @Override
         public Deployment convert(String uri) {
             return read(uri, "LOCKSTEP_SOURCE", System.getenv());
@@ -53,7 +53,7 @@ final class DeploymentConverter implements ITypeConverter<Deployment> {
     }
 
     /** Reads the URI of the target. */
-    static final class OfTarget implements ITypeConverter<Deployment> {
+    public static final class OfTarget implements ITypeConverter<Deployment> {
         @Override
         public Deployment convert(String uri) {
             return read(uri, "LOCKSTEP_TARGET", System.getenv());

@@ -43,7 +43,7 @@ import picocli.CommandLine.Parameters;
             "  ${ROOT-COMMAND-NAME} doctor 'redis-sentinel://127.0.0.1:26379#mymaster'",
             "  ${ROOT-COMMAND-NAME} doctor --fail-on warn redis-cluster://127.0.0.1:7000"
         })
-final class DoctorCommand implements Callable<Integer> {
+public final class DoctorCommand implements Callable<Integer> {
 
     @Parameters(
             paramLabel = "[NAME=]URI",

@@ -64,7 +64,7 @@ import picocli.CommandLine.Option;
             "  ${ROOT-COMMAND-NAME} drill --workload sync --without-psync tracking --seed 7",
             "  ${ROOT-COMMAND-NAME} drill --workload database --topology cluster --seed 7"
         })
-final class DrillCommand implements Callable<Integer> {
+public final class DrillCommand implements Callable<Integer> {
 
     @Mixin
     private final DrillOptions options = new DrillOptions();

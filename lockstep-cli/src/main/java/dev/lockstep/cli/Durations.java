@@ -12,7 +12,7 @@ import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.TypeConversionException;
 
 /** Reads a time such as {@code 250ms}, {@code 2s}, {@code 1.5}, {@code 5m}; a number alone is seconds. */
-final class Durations implements ITypeConverter<Duration> {
+public final class Durations implements ITypeConverter<Duration> {
     private static final Pattern FORM = Pattern.compile("(\\d{1,6}(?:\\.\\d{1,3})?)(ms|s|m|h|d|)");
 
     @Override
@@ -36,7 +36,7 @@ final class Durations implements ITypeConverter<Duration> {
     }
 
     /** In the largest unit of which it is a whole number, and at least in seconds. */
-    static String text(Duration time) {
+    public static String text(Duration time) {
         long seconds = time.toSeconds();
         if (seconds == 0 || seconds % 60 != 0) {
             return seconds + "s";
@@ -53,7 +53,7 @@ final class Durations implements ITypeConverter<Duration> {
     }
 
     /** Takes the next argument as the option's value only if it is a time: in {@code --watch URI} it is not. */
-    static final class IfOneFollows implements IParameterConsumer {
+    public static final class IfOneFollows implements IParameterConsumer {
         static final String USUAL = "1s";
 
         @Override

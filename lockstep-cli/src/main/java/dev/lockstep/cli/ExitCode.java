@@ -1,7 +1,7 @@
 package dev.lockstep.cli;
 
 /** How a command ended, for the shell. */
-enum ExitCode {
+public enum ExitCode {
     /** The command succeeded. Also for a command that runs until it is stopped. */
     OK(0),
     /** The command failed, or a drill did not see enough to give a verdict. */
@@ -21,7 +21,7 @@ enum ExitCode {
         this.code = code;
     }
 
-    int code() {
+    public int code() {
         return code;
     }
 }

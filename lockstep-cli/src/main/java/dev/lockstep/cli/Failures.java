@@ -24,7 +24,7 @@ import picocli.CommandLine.RunLast;
 import picocli.CommandLine.UnmatchedArgumentException;
 
 /** The message and the exit code of a failed command. It never prints a password, and a stack trace only with {@code --debug}. */
-final class Failures
+public final class Failures
         implements IParameterExceptionHandler,
                 IExecutionStrategy,
                 IExecutionExceptionHandler,
@@ -87,7 +87,7 @@ final class Failures
     }
 
     /** Masks the user info of every URI in the text. The user info ends at the last @, because a password may contain one. */
-    static String masked(String text) {
+    public static String masked(String text) {
         return text.replaceAll("://\\S*@", "://***@").replaceAll("(?i)(password=)[^&#\\s]*", "$1***");
     }
 
@@ -98,7 +98,7 @@ final class Failures
 
     private int report(Throwable failure, CommandLine command) {
         PrintWriter err = command.getErr();
-        if (Logging.isService()) {
+        if (Log.isService()) {
             LoggerFactory.getLogger(Failures.class).error("{}", text(failure));
         } else {
             err.println("lockstep: " + pastable(text(failure)));
@@ -110,7 +110,7 @@ final class Failures
     }
 
     /** A user may paste a whole message into a shell, so this makes its sentences harmless there. */
-    static String pastable(String message) {
+    public static String pastable(String message) {
         List<String> lines = message.lines().toList();
         if (lines.stream().noneMatch(Failures::isForShell)) {
             return message;
@@ -139,7 +139,7 @@ final class Failures
         }
         if (failure instanceof TopologyException
                 || failure instanceof SwitchoverException
-                || failure instanceof SwitchoverCommand.Refused
+                || failure instanceof RefusedException
                 || failure instanceof SyncException
                 || failure instanceof LocalRedisException
                 || failure instanceof UncheckedIOException) {
@@ -153,7 +153,7 @@ final class Failures
     public int getExitCode(Throwable failure) {
         // Only as a service, because the scripts of earlier releases expect 1 from a server that is not ready.
         boolean mayPass = failure instanceof TopologyException
-                || (Logging.isService() && failure instanceof SyncException refusal && refusal.serverWasNotReady());
+                || (Log.isService() && failure instanceof SyncException refusal && refusal.serverWasNotReady());
         return (mayPass ? ExitCode.CANNOT_CONNECT : ExitCode.FAILURE).code();
     }
 }

@@ -26,7 +26,7 @@ public final class Main {
         return new PrintWriter(new FileOutputStream(descriptor), true, StandardCharsets.UTF_8);
     }
 
-    static CommandLine commandLine() {
+    public static CommandLine commandLine() {
         Failures failures = new Failures();
         CommandLine commandLine = new CommandLine(new LockstepCommand())
                 .registerConverter(Path.class, new PathConverter())

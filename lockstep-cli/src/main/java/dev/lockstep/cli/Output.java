@@ -10,47 +10,47 @@ import tools.jackson.databind.MapperFeature;
 import tools.jackson.databind.json.JsonMapper;
 
 /** Where a command prints: results go to stdout, and progress goes to stderr. */
-final class Output {
+public final class Output {
     private final PrintWriter out;
     private final PrintWriter err;
     private final Color color;
 
-    Output(PrintWriter out, PrintWriter err, Color color) {
+    public Output(PrintWriter out, PrintWriter err, Color color) {
         this.out = out;
         this.err = err;
         this.color = color;
     }
 
     /** Whether stdout (1) or stderr (2) is a terminal. Only the launcher can find out, so the answer is false without it. */
-    static boolean isTerminal(int descriptor) {
+    public static boolean isTerminal(int descriptor) {
         return Arrays.asList(System.getProperty("lockstep.terminals", "").split(",", -1))
                 .contains(String.valueOf(descriptor));
     }
 
     /** The command's name as the user typed it, so that printed examples work as they are. The launcher passes it. */
-    static String commandName() {
+    public static String commandName() {
         String typed = System.getProperty("lockstep.command", "lockstep");
         return typed.contains(" ") ? "'" + typed + "'" : typed;
     }
 
     /** Prints text that has its own line breaks. */
-    void text(String text) {
+    public void text(String text) {
         out.print(text);
         out.flush();
     }
 
-    void line(String line) {
+    public void line(String line) {
         out.println(line);
     }
 
     /** Prints lines, in colour if colour is on. */
-    void lines(List<AttributedString> lines) {
+    public void lines(List<AttributedString> lines) {
         boolean coloured = color.on(isTerminal(1));
         lines.forEach(line -> out.println(coloured ? line.toAnsi() : line.toString()));
     }
 
     /** Whether stdout still has a reader. {@code head}, for example, closes it early. */
-    boolean isRead() {
+    public boolean isRead() {
         return !out.checkError();
     }
 
@@ -59,24 +59,24 @@ final class Output {
     }
 
     /** Prints one object on one line. */
-    void json(Object value) {
+    public void json(Object value) {
         out.println(Json.MAPPER.writeValueAsString(value));
     }
 
-    void progress(String line) {
+    public void progress(String line) {
         err.println(line);
     }
 
     /** Prints an event or a warning on stderr, or into the log of a service. */
-    void tell(Level level, String text) {
-        if (Logging.isService()) {
+    public void tell(Level level, String text) {
+        if (Log.isService()) {
             LoggerFactory.getLogger(Output.class).atLevel(level).log("{}", text);
         } else {
             progress((level == Level.WARN ? "warning: " : "") + text);
         }
     }
 
-    PrintWriter err() {
+    public PrintWriter err() {
         return err;
     }
 

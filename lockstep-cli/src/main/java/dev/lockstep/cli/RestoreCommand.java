@@ -41,7 +41,7 @@ import picocli.CommandLine.Parameters;
             "Example:",
             "  ${ROOT-COMMAND-NAME} restore backup --until 2026-12-22T14:30:00Z --to redis://new:6379"
         })
-final class RestoreCommand implements Callable<Integer> {
+public final class RestoreCommand implements Callable<Integer> {
     private static final List<String> ONLY_FOR_A_TARGET = List.of(
             "--include",
             "--exclude",

@@ -11,7 +11,7 @@ import org.jline.utils.AttributedString;
 import org.jline.utils.Display;
 
 /** Shows changing text: in place on a terminal, and one block after another elsewhere. */
-interface Screen extends AutoCloseable {
+public interface Screen extends AutoCloseable {
 
     void show(List<AttributedString> lines);
 

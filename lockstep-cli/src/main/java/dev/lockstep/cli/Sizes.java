@@ -7,7 +7,7 @@ import picocli.CommandLine.ITypeConverter;
 import picocli.CommandLine.TypeConversionException;
 
 /** A number of bytes as people write it: {@code 512M} or {@code 8G}, in powers of 1024; a number alone is bytes. */
-final class Sizes implements ITypeConverter<Long> {
+public final class Sizes implements ITypeConverter<Long> {
     private static final Pattern FORM = Pattern.compile("(\\d{1,15})([KMGT]?)(?:I?B)?");
     private static final String UNITS = "KMGT";
     private static final int STEP = 1024;
@@ -39,7 +39,7 @@ final class Sizes implements ITypeConverter<Long> {
     }
 
     /** Formats bytes with one decimal, in the largest unit that gives a number of at least 1. */
-    static String text(long bytes) {
+    public static String text(long bytes) {
         if (bytes < STEP) {
             return bytes + " B";
         }

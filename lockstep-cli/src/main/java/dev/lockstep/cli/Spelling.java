@@ -4,13 +4,13 @@ import java.util.Collection;
 import java.util.List;
 
 /** Suggests the word that a user who made a typo may have meant. */
-final class Spelling {
+public final class Spelling {
     private static final int MOST_SLIPS = 2;
 
     private Spelling() {}
 
     /** The nearest words, and those that start with the typed text; none if all are too different. */
-    static List<String> nearest(String typed, Collection<String> words) {
+    public static List<String> nearest(String typed, Collection<String> words) {
         int most = Math.min(MOST_SLIPS, typed.length() / 2);
         int least = words.stream().mapToInt(word -> slips(typed, word)).min().orElse(Integer.MAX_VALUE);
         return words.stream()

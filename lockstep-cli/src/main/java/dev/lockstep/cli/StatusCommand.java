@@ -46,7 +46,7 @@ import picocli.CommandLine.Parameters;
             "  ${ROOT-COMMAND-NAME} status --watch 'redis-sentinel://127.0.0.1:26379#mymaster'",
             "  ${ROOT-COMMAND-NAME} status --json --fail-on error redis://127.0.0.1:6379"
         })
-final class StatusCommand implements Callable<Integer> {
+public final class StatusCommand implements Callable<Integer> {
 
     @Parameters(
             paramLabel = "URI",

@@ -10,19 +10,19 @@ import org.jline.utils.Signals;
  * <p>The command then cleans up as its stack unwinds, and chooses its own exit code. A third signal ends the JVM at once. The
  * guardians of local servers still clean up after that.
  */
-final class StopSignal {
+public final class StopSignal {
     private static final String[] SIGNALS = {"INT", "TERM", "HUP"};
     private static final int PATIENCE = 3;
 
     private StopSignal() {}
 
     /** Runs the task, and returns its exit code, or {@code whenStopped} if a signal stopped it. */
-    static int stops(ExitCode whenStopped, Callable<ExitCode> task) throws Exception {
+    public static int stops(ExitCode whenStopped, Callable<ExitCode> task) throws Exception {
         return stops(whenStopped, task, () -> {});
     }
 
     /** @param lastWords runs after a signal has stopped the task, with whatever exception that ended */
-    static int stops(ExitCode whenStopped, Callable<ExitCode> task, Runnable lastWords) throws Exception {
+    public static int stops(ExitCode whenStopped, Callable<ExitCode> task, Runnable lastWords) throws Exception {
         Thread runner = Thread.currentThread();
         AtomicInteger received = new AtomicInteger();
         for (String signal : SIGNALS) {

@@ -42,7 +42,7 @@ import picocli.CommandLine.TypeConversionException;
             "  ${ROOT-COMMAND-NAME} switchover 'redis-sentinel://127.0.0.1:26379#mymaster'",
             "  ${ROOT-COMMAND-NAME} switchover --to 127.0.0.1:7003 redis-cluster://127.0.0.1:7000"
         })
-final class SwitchoverCommand implements Callable<Integer> {
+public final class SwitchoverCommand implements Callable<Integer> {
 
     @Parameters(
             paramLabel = "URI",
@@ -101,7 +101,7 @@ final class SwitchoverCommand implements Callable<Integer> {
     private void refuseEndpoint(TopologyWatcher watcher) {
         String elsewhere = "If a managed service or a proxy is behind it, start the failover there";
         if (deployment.mode() == Deployment.Mode.STANDALONE) {
-            throw new Refused(
+            throw refusal(
                     watcher.deployment().mode() == Deployment.Mode.CLUSTER
                             ? "redis:// names one address, and that leads to a Redis Cluster. " + elsewhere
                                     + ". If you run the cluster yourself, give redis-cluster://host:port"
@@ -111,18 +111,13 @@ final class SwitchoverCommand implements Callable<Integer> {
         }
         String noHistory = watcher.current().unkeptPromises().get(Promise.DURABLE_WRITES);
         if (noHistory != null) {
-            throw new Refused(noHistory + ", so nothing proves that a replica has every write. " + elsewhere);
+            throw refusal(noHistory + ", so nothing proves that a replica has every write. " + elsewhere);
         }
     }
 
-    /** The command's own refusal, in the words of a {@link SwitchoverException}. */
-    static final class Refused extends RuntimeException {
-
-        private static final long serialVersionUID = 1L;
-
-        Refused(String reason) {
-            super("The switchover was refused: " + reason + ". Nothing was changed");
-        }
+    /** The command's own refusal, worded like those of {@link Switchover}. */
+    private static RefusedException refusal(String reason) {
+        return new RefusedException("The switchover was refused: " + reason + ". Nothing was changed");
     }
 
     /** Reads the address of a server. */

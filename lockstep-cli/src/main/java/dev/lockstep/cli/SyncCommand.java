@@ -56,7 +56,7 @@ import picocli.CommandLine.Option;
             "  ${ROOT-COMMAND-NAME} sync --from redis://old:6379 --to redis-cluster://new:7000",
             "  ${ROOT-COMMAND-NAME} sync --from file:dump.rdb --to redis-cluster://new:7000"
         })
-final class SyncCommand implements Callable<Integer> {
+public final class SyncCommand implements Callable<Integer> {
     private static final Duration SECOND = Duration.ofSeconds(1);
     private static final List<String> NOT_FOR_FILES = List.of(
             "--spool",
@@ -228,7 +228,7 @@ final class SyncCommand implements Callable<Integer> {
     public Integer call() throws Exception {
         Output output = common.output();
         if (unattended.logs()) {
-            Logging.asService();
+            Log.asService();
         }
         if (!pair.files().isEmpty()) {
             return load(output);

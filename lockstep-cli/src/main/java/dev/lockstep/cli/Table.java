@@ -8,22 +8,22 @@ import org.jline.utils.AttributedStringBuilder;
 import org.jline.utils.AttributedStyle;
 
 /** Text in columns, measured in terminal columns: a Chinese character takes two, a colour none. */
-final class Table {
+public final class Table {
     private static final int GAP = 2;
 
     private final List<AttributedString> titles;
     private final List<List<AttributedString>> rows = new ArrayList<>();
 
     /** @param titles the columns; a title that begins with '>' makes its column end at the right */
-    Table(String... titles) {
+    public Table(String... titles) {
         this.titles = Arrays.stream(titles).map(AttributedString::new).toList();
     }
 
-    Table row(CharSequence... cells) {
+    public Table row(CharSequence... cells) {
         return row(Arrays.asList(cells));
     }
 
-    Table row(List<? extends CharSequence> cells) {
+    public Table row(List<? extends CharSequence> cells) {
         if (cells.size() != titles.size()) {
             throw new IllegalArgumentException(cells.size() + " cells in a table of " + titles.size() + " columns");
         }
@@ -31,7 +31,7 @@ final class Table {
         return this;
     }
 
-    static AttributedString styled(String text, AttributedStyle style) {
+    public static AttributedString styled(String text, AttributedStyle style) {
         return new AttributedString(text, style);
     }
 
@@ -42,7 +42,7 @@ final class Table {
                 : new AttributedString(cell.toString().replaceAll("\\p{Cntrl}+", " "));
     }
 
-    List<AttributedString> indented(int columns) {
+    public List<AttributedString> indented(int columns) {
         AttributedString margin = new AttributedString(" ".repeat(columns));
         return lines().stream()
                 .map(line -> AttributedString.join(AttributedString.EMPTY, margin, line))
@@ -50,7 +50,7 @@ final class Table {
     }
 
     /** The titles and the rows, without trailing spaces and without columns that are empty in every row. */
-    List<AttributedString> lines() {
+    public List<AttributedString> lines() {
         List<List<AttributedString>> all = new ArrayList<>();
         all.add(titles.stream()
                 .map(title -> styled(name(title), AttributedStyle.DEFAULT.faint()))

@@ -8,7 +8,7 @@ import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Option;
 
 /** The token that protects the HTTP server of {@code watch} or {@code sync}. */
-final class TokenOption {
+public final class TokenOption {
 
     @Option(
             names = "--token-file",
@@ -20,7 +20,7 @@ final class TokenOption {
     private @Nullable Path file;
 
     /** @throws IllegalArgumentException if the address or the token is unfit */
-    Access access(String listen) {
+    public Access access(String listen) {
         // A shell's <(command) can be read only once.
         return file != null && Files.isRegularFile(file)
                 ? Access.withChangingToken(listen, secret(file)::read)
@@ -33,7 +33,7 @@ final class TokenOption {
 
     /** Null if the user gave none. */
     @Nullable
-    String read() {
+    public String read() {
         if (file != null) {
             return secret(file).read();
         }

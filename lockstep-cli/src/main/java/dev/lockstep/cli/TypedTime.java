@@ -21,7 +21,7 @@ import java.util.stream.Collectors;
 import picocli.CommandLine.TypeConversionException;
 
 /** Reads a point in time as people type it and programs print it, and refuses one that has two meanings. */
-final class TypedTime {
+public final class TypedTime {
     /* It takes no time without a zone: the machine that restores may be in another one than its user thinks. */
 
     private static final String CLOCK = "\\d{1,2}:\\d\\d(?::\\d\\d(?:[.,]\\d{0,9})?)?(?: ?[AP]M)?";
@@ -74,7 +74,7 @@ final class TypedTime {
      * @param now from which "10 minutes ago" counts
      * @throws TypeConversionException says how to write it
      */
-    static Instant parse(String text, Instant now) {
+    public static Instant parse(String text, Instant now) {
         TypedTime time = new TypedTime(text);
         String words = text.toUpperCase(Locale.ROOT)
                 .replaceAll("[\\s\\h]+", " ")

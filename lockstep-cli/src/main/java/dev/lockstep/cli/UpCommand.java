@@ -37,7 +37,7 @@ import picocli.CommandLine.Parameters;
             "  ${ROOT-COMMAND-NAME} up cluster --shards 4",
             "  REDISCLI_AUTH=mypassword ${ROOT-COMMAND-NAME} up sentinel --replicas 1"
         })
-final class UpCommand implements Callable<Integer> {
+public final class UpCommand implements Callable<Integer> {
     private static final int MOST_LOOKS = 150;
     private static final long BETWEEN_LOOKS_MILLIS = 100;
 

@@ -52,7 +52,7 @@ import picocli.CommandLine.Parameters;
             "  ${ROOT-COMMAND-NAME} verify /var/backups/redis",
             "  ${ROOT-COMMAND-NAME} verify --from redis://old:6379 --to redis-cluster://new:7000"
         })
-final class VerifyCommand implements Callable<Integer> {
+public final class VerifyCommand implements Callable<Integer> {
     private static final List<String> ONLY_TO_COMPARE = List.of(
             "--from",
             "--to",

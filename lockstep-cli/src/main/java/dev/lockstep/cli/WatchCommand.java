@@ -36,7 +36,7 @@ import picocli.CommandLine.Parameters;
             "  ${ROOT-COMMAND-NAME} watch 'redis-sentinel://127.0.0.1:26379#mymaster'",
             "  ${ROOT-COMMAND-NAME} watch shop=redis-cluster://10.0.0.1:7000 --alarm-command ./page-me"
         })
-final class WatchCommand implements Callable<Integer> {
+public final class WatchCommand implements Callable<Integer> {
 
     @Parameters(paramLabel = "[NAME=]URI", description = "The deployments, best in quotes.")
     private List<String> deployments = new ArrayList<>();
@@ -107,7 +107,7 @@ final class WatchCommand implements Callable<Integer> {
     @Override
     public Integer call() throws Exception {
         Output output = common.output();
-        Logging.asService();
+        Log.asService();
         WatchSettings settings;
         try {
             settings = alarms.isTest() ? alarms.addTo(new WatchSettings(Access.of("0", null), history)) : settings();

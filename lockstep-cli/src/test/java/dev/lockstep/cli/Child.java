@@ -17,7 +17,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.stream.Stream;
 
 /** A command in a JVM of its own, which a test can signal; {@link #close} ends it. */
-final class Child implements AutoCloseable {
+public final class Child implements AutoCloseable {
     private static final Duration PATIENCE = Duration.ofSeconds(60);
 
     private final Process process;
@@ -30,7 +30,7 @@ final class Child implements AutoCloseable {
         this.err = err;
     }
 
-    static Child start(Path folder, Map<String, String> environment, String... args) throws IOException {
+    public static Child start(Path folder, Map<String, String> environment, String... args) throws IOException {
         List<String> command =
                 new ArrayList<>(ignoresCtrlC() ? List.of("env", "--default-signal=INT") : List.<String>of());
         command.addAll(List.of(
@@ -60,44 +60,44 @@ final class Child implements AutoCloseable {
     }
 
     /** The next line of stdout; null at its end. */
-    String line() throws IOException {
+    public String line() throws IOException {
         return out.readLine();
     }
 
-    String err() throws IOException {
+    public String err() throws IOException {
         return Files.readString(err);
     }
 
-    long pid() {
+    public long pid() {
         return process.pid();
     }
 
     /** This JVM and all it has started: servers and guardians. */
-    List<Long> household() {
+    public List<Long> household() {
         return Stream.concat(Stream.of(process.toHandle()), process.descendants())
                 .map(ProcessHandle::pid)
                 .toList();
     }
 
-    int end(String signal) throws IOException, InterruptedException {
+    public int end(String signal) throws IOException, InterruptedException {
         signal(signal, pid());
         return end();
     }
 
     /** Reads no more of what it prints, as {@code head} does, and waits for its end. */
-    int endUnread() throws IOException, InterruptedException {
+    public int endUnread() throws IOException, InterruptedException {
         out.close();
         return end();
     }
 
-    int end() throws InterruptedException {
+    public int end() throws InterruptedException {
         assertThat(process.waitFor(PATIENCE.toSeconds(), TimeUnit.SECONDS))
                 .as("whether it ends")
                 .isTrue();
         return process.exitValue();
     }
 
-    static void signal(String signal, long... pids) throws IOException, InterruptedException {
+    public static void signal(String signal, long... pids) throws IOException, InterruptedException {
         List<String> command = new ArrayList<>(List.of("sh", "-c", "kill -s " + signal + " -- \"$@\"", "kill"));
         for (long pid : pids) {
             command.add(Long.toString(pid));
@@ -106,7 +106,7 @@ final class Child implements AutoCloseable {
     }
 
     /** Whether it runs; a process that nobody has waited for yet (a zombie) does not. */
-    static boolean exists(long pid) {
+    public static boolean exists(long pid) {
         try {
             String stat = Files.readString(Path.of("/proc/" + pid + "/stat"));
             return stat.charAt(stat.lastIndexOf(')') + 2) != 'Z';
@@ -116,7 +116,7 @@ final class Child implements AutoCloseable {
         }
     }
 
-    static void assertNothingIsLeft(List<Long> household, Path folder) {
+    public static void assertNothingIsLeft(List<Long> household, Path folder) {
         await().atMost(Duration.ofSeconds(5)).untilAsserted(() -> {
             assertThat(household).noneMatch(Child::exists);
             assertThat(folder).doesNotExist();

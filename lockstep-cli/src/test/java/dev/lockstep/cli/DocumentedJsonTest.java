@@ -2,7 +2,6 @@ package dev.lockstep.cli;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.lockstep.doctor.Report;
 import java.io.IOException;
 import java.lang.reflect.ParameterizedType;
 import java.lang.reflect.Type;
@@ -34,24 +33,29 @@ class DocumentedJsonTest {
                 : Stream.of();
     }
 
+    /** By name, because these records are not public. */
     @ParameterizedTest
     @ValueSource(
-            classes = {
-                DeploymentStatus.class,
-                Report.class,
-                SwitchoverFacts.class,
-                SyncFacts.class,
-                PreflightFacts.class,
-                CutOverFacts.class,
-                BackupCommand.Facts.class,
-                RestoreFacts.class,
-                FolderFacts.class,
-                VerifyFacts.class,
-                UpFacts.class,
-                DrillFacts.class,
-                DrillFacts.CampaignFacts.class,
-                CopyFacts.class,
-                DatabaseFacts.class
+            strings = {
+                "dev.lockstep.cli.DeploymentStatus",
+                "dev.lockstep.doctor.Report",
+                "dev.lockstep.cli.SwitchoverFacts",
+                "dev.lockstep.cli.SyncFacts",
+                "dev.lockstep.cli.PreflightFacts",
+                "dev.lockstep.cli.CutOverFacts",
+                "dev.lockstep.cli.BackupCommand$Facts",
+                "dev.lockstep.cli.RestoreFacts",
+                "dev.lockstep.cli.FolderFacts",
+                "dev.lockstep.cli.VerifyFacts",
+                "dev.lockstep.cli.UpFacts",
+                "dev.lockstep.cli.DrillFacts",
+                "dev.lockstep.cli.DrillFacts$CampaignFacts",
+                "dev.lockstep.cli.CopyFacts",
+                "dev.lockstep.cli.DatabaseFacts",
+                "dev.lockstep.watch.WatchState",
+                "dev.lockstep.watch.History$Picture",
+                "dev.lockstep.watch.Alarm",
+                "dev.lockstep.watch.CopyState"
             })
     void thePageExplainsEveryField(Class<?> record) throws IOException {
         String page = Files.readString(PAGE);
@@ -59,13 +63,6 @@ class DocumentedJsonTest {
         assertThat(fields(record))
                 .isNotEmpty()
                 .allSatisfy(field -> assertThat(page).contains("`" + field + "`"));
-    }
-
-    /** By name, because these records are not public. */
-    @ParameterizedTest
-    @ValueSource(strings = {"WatchState", "History$Picture", "Alarm", "CopyState"})
-    void thePageExplainsEveryFieldThatWatchServes(String record) throws IOException, ClassNotFoundException {
-        thePageExplainsEveryField(Class.forName("dev.lockstep.watch." + record));
     }
 
     @Test

@@ -90,8 +90,7 @@ class PastedReportsIT {
         output.lines(DoctorText.lines(new Report("redis://a?b=1&c=2", 1, List.of(finding), unchecked)));
         output.line(
                 "lockstep: " + Failures.pastable("Refused: " + told + ":\n  " + decision + "\nNothing was changed"));
-        new PreflightFacts(1, "a", "b", false, List.of(new PreflightFacts.FindingFacts("FAILS", told, told)))
-                .print(output);
+        PreflightSample.print(told, output);
         Deployment deployment = Deployment.parse("redis://a", Map.of());
         Topology topology = new Topology(1, List.of(new Shard("a:1", List.of(SlotRange.ALL), 1, null, List.of())));
         output.lines(StatusText.lines(DeploymentStatus.of(

@@ -21,7 +21,7 @@ import tools.jackson.databind.json.JsonMapper;
  * What the commands of released versions printed and how they ended: scripts rely on it. With {@code -Dlockstep.release=0.2.0}
  * the present ones are recorded as those of 0.2.0.
  */
-final class Released {
+public final class Released {
 
     static final Path FOLDER = Path.of("src/test/resources/released");
 
@@ -55,17 +55,17 @@ final class Released {
      *
      * @param varying fields whose value is another one each time, or null: {@code kind}, or {@code events.kind} for those of events
      */
-    static void holds(String name, Run run, String... varying) throws IOException {
+    public static void holds(String name, Run run, String... varying) throws IOException {
         holds(name, Map.of("exitCode", run.code(), "out", JSON.readTree(last(run.out()))), varying);
     }
 
     /** As above, of a command whose exit code varies, or that has not ended yet. */
-    static void holds(String name, String out, String... varying) throws IOException {
+    public static void holds(String name, String out, String... varying) throws IOException {
         holds(name, Map.of("out", JSON.readTree(out)), varying);
     }
 
     /** Fails unless a reply to {@code /metrics} has every recorded meter, with its type and the same labels. */
-    static void hasMeters(String name, String reply) throws IOException {
+    public static void hasMeters(String name, String reply) throws IOException {
         Set<String> now = new TreeSet<>();
         String type = "";
         for (String line : reply.lines().toList()) {

@@ -128,8 +128,8 @@ class ReleasedCommandsTest {
     @Test
     void everyRecordingIsHeldAgainstARun() throws IOException {
         StringBuilder tests = new StringBuilder();
-        try (Stream<Path> files = Files.list(Path.of("src/test/java/dev/lockstep/cli"))) {
-            for (Path file : files.toList()) {
+        try (Stream<Path> files = Files.walk(Path.of("src/test/java/dev/lockstep/cli"))) {
+            for (Path file : files.filter(Files::isRegularFile).toList()) {
                 tests.append(Files.readString(file));
             }
         }
