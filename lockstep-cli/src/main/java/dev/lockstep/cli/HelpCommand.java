@@ -1,5 +1,8 @@
 package dev.lockstep.cli;
 
+import dev.lockstep.cli.shared.CommonOptions;
+import dev.lockstep.cli.shared.ExitCode;
+import dev.lockstep.cli.shared.VersionProvider;
 import java.util.List;
 import java.util.concurrent.Callable;
 import org.jspecify.annotations.Nullable;

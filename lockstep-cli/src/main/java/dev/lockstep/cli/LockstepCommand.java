@@ -1,5 +1,19 @@
 package dev.lockstep.cli;
 
+import dev.lockstep.cli.data.BackupCommand;
+import dev.lockstep.cli.data.RestoreCommand;
+import dev.lockstep.cli.data.SyncCommand;
+import dev.lockstep.cli.data.VerifyCommand;
+import dev.lockstep.cli.drill.DrillCommand;
+import dev.lockstep.cli.drill.UpCommand;
+import dev.lockstep.cli.operate.DoctorCommand;
+import dev.lockstep.cli.operate.StatusCommand;
+import dev.lockstep.cli.operate.SwitchoverCommand;
+import dev.lockstep.cli.operate.WatchCommand;
+import dev.lockstep.cli.shared.CommonOptions;
+import dev.lockstep.cli.shared.ExitCode;
+import dev.lockstep.cli.shared.Output;
+import dev.lockstep.cli.shared.VersionProvider;
 import java.util.concurrent.Callable;
 import picocli.CommandLine.Command;
 import picocli.CommandLine.Mixin;

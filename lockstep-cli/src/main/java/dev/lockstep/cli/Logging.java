@@ -3,6 +3,7 @@ package dev.lockstep.cli;
 import ch.qos.logback.classic.LoggerContext;
 import ch.qos.logback.classic.spi.Configurator;
 import ch.qos.logback.core.spi.ContextAwareBase;
+import dev.lockstep.cli.shared.Log;
 
 /** Logback finds this class as a service. A configuration in Java starts a tenth of a second sooner than one in XML. */
 public final class Logging extends ContextAwareBase implements Configurator {

@@ -1,5 +1,8 @@
 package dev.lockstep.cli;
 
+import dev.lockstep.cli.shared.Failures;
+import dev.lockstep.cli.shared.Output;
+import dev.lockstep.cli.shared.PathConverter;
 import java.io.FileDescriptor;
 import java.io.FileOutputStream;
 import java.io.PrintWriter;

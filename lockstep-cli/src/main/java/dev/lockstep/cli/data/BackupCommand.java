@@ -1,0 +1,278 @@
+package dev.lockstep.cli.data;
+
+import dev.lockstep.cli.shared.CommonOptions;
+import dev.lockstep.cli.shared.ConfigOption;
+import dev.lockstep.cli.shared.DeploymentConverter;
+import dev.lockstep.cli.shared.Durations;
+import dev.lockstep.cli.shared.ExitCode;
+import dev.lockstep.cli.shared.Log;
+import dev.lockstep.cli.shared.Output;
+import dev.lockstep.cli.shared.Sizes;
+import dev.lockstep.cli.shared.StopSignal;
+import dev.lockstep.cli.shared.VersionProvider;
+import dev.lockstep.sync.Backup;
+import dev.lockstep.sync.BackupListener;
+import dev.lockstep.sync.BackupState;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.topology.Deployment;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.event.Level;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** {@code lockstep backup}: keeps a snapshot of each shard and every later write in a folder. */
+@Command(
+        name = "backup",
+        versionProvider = VersionProvider.class,
+        sortOptions = false,
+        abbreviateSynopsis = true,
+        description = {
+            "Keeps a snapshot of each shard and every later write in a folder, until you press Ctrl-C.",
+            "restore brings back a moment of it. It reads from replicas where it can, and writes nothing to the"
+                    + " source. If the command is stopped or killed, start it again: it continues."
+        },
+        footer = {
+            "",
+            "If the URI has no password, that of LOCKSTEP_SOURCE_AUTH is used, or else that of REDISCLI_AUTH.",
+            "",
+            "Exit codes:",
+            "  0    stopped by Ctrl-C, or --once or --moment is done",
+            "  130  --once or --moment was stopped before it was done",
+            "",
+            "Example:",
+            "  ${ROOT-COMMAND-NAME} backup --from redis-cluster://10.0.0.1:7000 --dir /var/backups/redis"
+        })
+public final class BackupCommand implements Callable<Integer> {
+    private static final String NOT_IN_IT = "A backup has keys and functions, but no ACL users and no settings.";
+    private static final List<String> NOT_FOR_A_MOMENT =
+            List.of("--every", "--keep", "--moment-every", "--pack", "--after", "--upload-lag", "--once");
+
+    @Option(
+            names = "--from",
+            paramLabel = "URI",
+            description = "The deployment, best in quotes. Only --release needs none.",
+            converter = DeploymentConverter.OfSource.class,
+            order = 1)
+    private @Nullable Deployment from;
+
+    @Option(
+            names = "--dir",
+            paramLabel = "FOLDER",
+            required = true,
+            description = "A new or an empty folder, or the one of an earlier backup of this deployment.",
+            order = 2)
+    @SuppressWarnings("NullAway.Init") // picocli sets it
+    private Path folder;
+
+    @Option(
+            names = "--every",
+            paramLabel = "TIME",
+            description = "How often each shard gets a new snapshot. Default: 24h.",
+            converter = Durations.class,
+            order = 3)
+    private Duration every = Duration.ofHours(24);
+
+    @Option(
+            names = "--keep",
+            paramLabel = "TIME",
+            description =
+                    "How long moments are kept, such as 30d. The two latest runs always stay. Default: as before in this folder; 7d in a new one.",
+            converter = Durations.class,
+            order = 4)
+    private Duration keep = Duration.ofDays(7);
+
+    @Option(
+            names = "--release",
+            paramLabel = "NAME",
+            description = "Only let the pinned moment before a loss of keys expire, and end.",
+            order = 6)
+    private @Nullable String release;
+
+    @Option(
+            names = "--moment-every",
+            paramLabel = "TIME",
+            description = "How often to pause the source's writes briefly for an exact moment. Default: never.",
+            converter = Durations.class,
+            order = 5)
+    private @Nullable Duration momentEvery;
+
+    @Option(
+            names = "--moment",
+            paramLabel = "NAME",
+            description = "Only add an exact moment with this name to the backup that is running, and end.",
+            order = 6)
+    private @Nullable String moment;
+
+    @Option(names = "--once", description = "End as soon as the folder has a new sound moment.", order = 7)
+    private boolean once;
+
+    @Option(names = "--pack", description = "Pack each closed file with gzip.", order = 8)
+    private boolean pack;
+
+    @Option(
+            names = "--after",
+            paramLabel = "PROGRAM",
+            description =
+                    "Run this program in the folder for each closed file, with the file's path as its one argument.",
+            order = 9)
+    private @Nullable Path after;
+
+    @Option(
+            names = "--upload-lag",
+            paramLabel = "TIME",
+            description = "By how much the copy of --after may be behind, 1m at least. Default: 1h.",
+            converter = Durations.class,
+            order = 9)
+    private Duration uploadLag = Duration.ofHours(1);
+
+    @Option(names = "--ignore-source-memory", description = "As for sync.", order = 10)
+    private boolean ignoreSourceMemory;
+
+    @Option(names = "--psync-command", paramLabel = "NAME", description = "As for sync.", order = 11)
+    private String psyncCommand = "PSYNC";
+
+    @Option(names = "--log", description = "Print each event on stderr with the time and a level.", order = 12)
+    private boolean log;
+
+    @Option(names = "--json", description = "Print one JSON object at the end.", order = 13)
+    private boolean json;
+
+    @Mixin
+    @SuppressWarnings("UnusedVariable") // picocli acts on it by itself
+    private final ConfigOption config = new ConfigOption();
+
+    @Mixin
+    private final CommonOptions common = new CommonOptions();
+
+    /** The last words of a backup. docs/json.md explains the fields. */
+    record Facts(
+            int schemaVersion,
+            String deployment,
+            @Nullable String oldest,
+            @Nullable String latest,
+            long bytes) {}
+
+    @Override
+    public Integer call() throws Exception {
+        Output output = common.output();
+        if (log) {
+            Log.asService();
+        }
+        if (release != null) {
+            Backup.release(folder, release);
+            output.tell(Level.INFO, "The moment '" + release + "' now expires as any other");
+            printState(output);
+            return ExitCode.OK.code();
+        }
+        Backup backup = plan(output);
+        return StopSignal.stops(
+                once || moment != null ? ExitCode.INTERRUPTED : ExitCode.OK,
+                () -> {
+                    run(backup, output);
+                    printState(output);
+                    return ExitCode.OK;
+                },
+                () -> printState(output));
+    }
+
+    private Backup plan(Output output) {
+        try {
+            common.refuse(moment == null ? List.of() : NOT_FOR_A_MOMENT, "--moment; give it to the backup that runs");
+            if (from == null) {
+                throw new IllegalArgumentException("Missing required option: '--from=URI'");
+            }
+            if (uploadLag.toMinutes() < 1) {
+                throw new IllegalArgumentException(
+                        "--upload-lag is " + uploadLag.toSeconds() + " s; expected 1m or more");
+            }
+            Backup backup = withKeep(Backup.of(from, folder), output)
+                    .every(every)
+                    .uploadLag(uploadLag)
+                    .pack(pack)
+                    .ignoreSourceMemory(ignoreSourceMemory)
+                    .psyncCommand(psyncCommand)
+                    .listener(new BackupListener() {
+                        @Override
+                        public void event(String text) {
+                            output.tell(Level.INFO, text);
+                        }
+
+                        @Override
+                        public void warning(String text) {
+                            output.tell(Level.WARN, text);
+                        }
+                    });
+            if (after != null && !(Files.isRegularFile(after) && Files.isExecutable(after))) {
+                throw new IllegalArgumentException("--after is not the path of a program that this user may run."
+                        + " For a command with arguments, write a script");
+            }
+            backup = after == null
+                    ? backup
+                    : backup.after(List.of(after.toAbsolutePath().toString()));
+            return momentEvery == null ? backup : backup.momentEvery(momentEvery);
+        } catch (IllegalArgumentException e) {
+            throw common.misuse(e);
+        }
+    }
+
+    private Backup withKeep(Backup backup, Output output) {
+        if (!common.isGiven("--keep")) {
+            return backup;
+        }
+        String number = common.typed("--keep");
+        if (!number.matches("[\\d.]+") || keep.toHours() >= 1) {
+            return backup.keep(keep);
+        }
+        output.tell(
+                Level.WARN,
+                "--keep " + number + " has no unit, and would keep only " + number + " seconds. So this backup deletes"
+                        + " nothing. Write " + number + "d for days, or " + number + "s if you mean it");
+        return backup.delete(false);
+    }
+
+    private void run(Backup backup, Output output) throws InterruptedException {
+        if (moment != null) {
+            try {
+                backup.moment(moment);
+            } catch (IllegalArgumentException e) {
+                throw common.misuse(e);
+            }
+            output.tell(Level.INFO, "The backup has the exact moment '" + moment + "'");
+        } else if (once) {
+            backup.once();
+        } else {
+            backup.run();
+        }
+    }
+
+    private void printState(Output output) {
+        BackupState state;
+        try {
+            state = BackupState.of(folder);
+        } catch (SyncException e) {
+            return; // it was stopped before it had made the folder
+        }
+        Facts facts = new Facts(
+                1,
+                state.deployment(),
+                state.oldest().map(Instant::toString).orElse(null),
+                state.latest().map(Instant::toString).orElse(null),
+                state.bytes());
+        if (json) {
+            output.json(facts);
+            return;
+        }
+        output.line(folder + " (" + Sizes.text(facts.bytes) + ") has "
+                + (facts.latest == null
+                        ? "no sound moment."
+                        : "moments from " + facts.oldest + " to " + facts.latest + "."));
+        output.line(NOT_IN_IT);
+    }
+}

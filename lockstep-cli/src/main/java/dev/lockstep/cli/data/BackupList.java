@@ -1,0 +1,102 @@
+package dev.lockstep.cli.data;
+
+import dev.lockstep.cli.shared.Durations;
+import dev.lockstep.cli.shared.Output;
+import dev.lockstep.cli.shared.Sizes;
+import dev.lockstep.cli.shared.Table;
+import dev.lockstep.sync.BackupListing;
+import dev.lockstep.sync.BackupState;
+import java.time.Duration;
+import java.util.List;
+import java.util.Locale;
+import org.jspecify.annotations.Nullable;
+
+/** The result of {@code restore --list}, as text and as JSON. docs/json.md explains the fields. */
+record BackupList(
+        int schemaVersion,
+        String deployment,
+        @Nullable Long keepSeconds,
+        List<Period> periods,
+        List<FolderFacts.Gap> gaps,
+        List<FolderFacts.Moment> moments,
+        List<Incident> incidents,
+        List<String> damage) {
+
+    record Period(
+            String from,
+            String to,
+            @Nullable Long firstKeys,
+            @Nullable Long lastKeys,
+            long bytes) {}
+
+    record Incident(
+            String time,
+            String what,
+            String moment,
+            @Nullable Long keys,
+            boolean pinned) {}
+
+    static BackupList of(BackupListing listing) {
+        BackupState state = listing.state();
+        return new BackupList(
+                1,
+                state.deployment(),
+                listing.keep().map(Duration::toSeconds).orElse(null),
+                listing.periods().stream()
+                        .map(one -> new Period(
+                                one.from().toString(),
+                                one.to().toString(),
+                                known(one.firstKeys()),
+                                known(one.lastKeys()),
+                                one.bytes()))
+                        .toList(),
+                state.gaps().stream().map(FolderFacts.Gap::of).toList(),
+                state.moments().stream().map(FolderFacts.Moment::of).toList(),
+                listing.incidents().stream()
+                        .map(one -> new Incident(
+                                one.time().toString(), one.what(), one.moment(), known(one.keys()), one.pinned()))
+                        .toList(),
+                state.damage());
+    }
+
+    private static @Nullable Long known(long keys) {
+        return keys < 0 ? null : keys;
+    }
+
+    private static String text(@Nullable Long keys) {
+        return keys == null ? "?" : String.format(Locale.ROOT, "%,d", keys);
+    }
+
+    void print(Output output) {
+        output.line("Backup of " + deployment
+                + (keepSeconds == null ? "" : ", made with --keep " + Durations.text(Duration.ofSeconds(keepSeconds)))
+                + ". This list compares no checksums; verify does.");
+        Table table = new Table("FROM", "TO", ">KEYS FROM", ">KEYS TO", ">SIZE", "THEN");
+        for (Period period : periods) {
+            String then = gaps.stream()
+                    .filter(gap -> gap.from().equals(period.to))
+                    .map(gap -> "a gap, because " + gap.why())
+                    .findFirst()
+                    .orElse("");
+            table.row(
+                    period.from,
+                    period.to,
+                    text(period.firstKeys),
+                    text(period.lastKeys),
+                    Sizes.text(period.bytes),
+                    then);
+        }
+        if (periods.isEmpty()) {
+            output.line("It has no sound moment by the clock.");
+        } else {
+            table.lines().forEach(line -> output.line(line.toString()));
+        }
+        moments.forEach(moment -> output.line("Exact moment: " + moment.name() + ", " + moment.time()));
+        for (Incident one : incidents) {
+            output.line(one.what + ", seen at " + one.time + ".");
+            output.line("  Before that: " + one.moment + ", with " + text(one.keys) + " keys"
+                    + (one.pinned ? ". It is pinned until backup --release" : ""));
+        }
+        damage.forEach(place -> output.line("Damage: " + place));
+    }
+}

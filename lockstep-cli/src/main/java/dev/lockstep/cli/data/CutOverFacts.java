@@ -1,0 +1,56 @@
+package dev.lockstep.cli.data;
+
+import dev.lockstep.cli.shared.Output;
+import dev.lockstep.sync.CutOver;
+import dev.lockstep.sync.verify.VerifyResult;
+import java.time.Duration;
+
+/**
+ * The result of a cut-over, as text and as JSON.
+ *
+ * @param cutOver whether the application may switch to the target
+ * @param pausedMillis how long writes to the source have been paused
+ * @param heldMillis how much longer they stay paused
+ * @param verification what the comparison found
+ */
+record CutOverFacts(
+        int schemaVersion,
+        String from,
+        String to,
+        boolean cutOver,
+        long pausedMillis,
+        long heldMillis,
+        VerifyFacts verification) {
+
+    static CutOverFacts of(DeploymentPair pair, KeyChoice keys, CutOver end, VerifyResult result) {
+        return new CutOverFacts(
+                1,
+                pair.from().toString(),
+                pair.to().toString(),
+                end.done(),
+                end.paused().toMillis(),
+                end.held().toMillis(),
+                VerifyFacts.of(pair, keys, result));
+    }
+
+    void print(Output output) {
+        verification.print(output);
+        output.line("");
+        if (cutOver) {
+            output.line("The copy has ended. Point the application to " + to + " now.");
+            output.line(
+                    heldMillis == 0
+                            ? "The source is not paused. What a client writes there from now on does not reach the target."
+                            : "The source has taken no writes for " + time(pausedMillis)
+                                    + ", and takes none for another " + time(heldMillis)
+                                    + ". After that it accepts writes again.");
+        } else {
+            output.line("No cut-over: the source takes writes again (it took none for " + time(pausedMillis)
+                    + "). The copy is unchanged, and the same command continues it.");
+        }
+    }
+
+    private static String time(long millis) {
+        return Duration.ofMillis(millis).toString().substring(2).toLowerCase(java.util.Locale.ROOT);
+    }
+}

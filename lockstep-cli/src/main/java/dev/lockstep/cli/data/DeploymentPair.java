@@ -1,0 +1,65 @@
+package dev.lockstep.cli.data;
+
+import dev.lockstep.cli.shared.DeploymentConverter;
+import dev.lockstep.topology.Deployment;
+import java.nio.file.Path;
+import java.util.List;
+import picocli.CommandLine.IModelTransformer;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
+import picocli.CommandLine.Option;
+
+/** The options that name the source and the target. */
+final class DeploymentPair {
+
+    @Option(
+            names = "--from",
+            paramLabel = "URI",
+            required = true,
+            description = "The source, best in quotes.",
+            converter = Source.Converter.class,
+            order = 1)
+    @SuppressWarnings("NullAway.Init") // picocli sets it
+    private Source from;
+
+    @Option(
+            names = "--to",
+            paramLabel = "URI",
+            required = true,
+            description = "The target, which should have the same data.",
+            converter = DeploymentConverter.OfTarget.class,
+            order = 2)
+    @SuppressWarnings("NullAway.Init") // picocli sets it
+    private Deployment to;
+
+    /** Makes both optional, for a command that has another form too. That command checks them by itself. */
+    static final class NotRequired implements IModelTransformer {
+        @Override
+        public CommandSpec transform(CommandSpec command) {
+            for (String name : List.of("--from", "--to")) {
+                OptionSpec option = command.findOption(name);
+                command.remove(option)
+                        .addOption(option.toBuilder().required(false).build());
+            }
+            return command;
+        }
+    }
+
+    /** @throws IllegalArgumentException if the source is files */
+    Deployment from() {
+        Deployment deployment = from.deployment();
+        if (deployment == null) {
+            throw new IllegalArgumentException("--from names files; expected a deployment. Load them with sync first");
+        }
+        return deployment;
+    }
+
+    /** The files that are the source; none if it is a deployment. */
+    List<Path> files() {
+        return from.files();
+    }
+
+    Deployment to() {
+        return to;
+    }
+}

@@ -1,0 +1,63 @@
+package dev.lockstep.cli.data;
+
+import dev.lockstep.cli.shared.ExitCode;
+import dev.lockstep.cli.shared.Output;
+import dev.lockstep.cli.shared.Sizes;
+import dev.lockstep.sync.Load;
+import dev.lockstep.sync.LoadResult;
+import dev.lockstep.topology.Deployment;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.Locale;
+
+/** The result of a load of files, as text and as JSON. docs/json.md explains the fields. */
+record LoadFacts(
+        int schemaVersion,
+        List<String> files,
+        String target,
+        boolean loaded,
+        long bytes,
+        long keys,
+        long commands,
+        long expired,
+        long targetKeys,
+        List<String> damage,
+        List<String> warnings) {
+
+    static LoadFacts run(Load load, Deployment target, boolean dryRun) throws InterruptedException {
+        LoadResult result = dryRun ? load.check() : load.run();
+        return new LoadFacts(
+                1,
+                result.files().stream().map(Path::toString).toList(),
+                target.toString(),
+                !dryRun,
+                result.bytes(),
+                result.keys(),
+                result.commands(),
+                result.expired(),
+                result.targetKeys(),
+                result.damage(),
+                result.warnings());
+    }
+
+    ExitCode exitCode() {
+        return damage.isEmpty() ? ExitCode.OK : ExitCode.FINDINGS;
+    }
+
+    void print(Output output) {
+        files.forEach(file -> output.line("Read " + file));
+        damage.forEach(place -> output.line("Left out: " + place + "."));
+        String what = String.format(Locale.ROOT, "%,d keys and %,d commands (%s)", keys, commands, Sizes.text(bytes));
+        if (!loaded) {
+            output.line("The files have " + what + ". Nothing that was checked stands in the way of a load.");
+            return;
+        }
+        output.line(String.format(
+                Locale.ROOT,
+                "The files have %s. %s has %,d keys now%s.",
+                what,
+                target,
+                targetKeys,
+                expired == 0 ? "" : String.format(Locale.ROOT, "; %,d had expired", expired)));
+    }
+}

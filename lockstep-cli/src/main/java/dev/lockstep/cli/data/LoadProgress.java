@@ -1,0 +1,38 @@
+package dev.lockstep.cli.data;
+
+import dev.lockstep.cli.shared.Output;
+import dev.lockstep.cli.shared.Sizes;
+import dev.lockstep.sync.LoadListener;
+import dev.lockstep.sync.SyncProgress.Phase;
+import java.time.Duration;
+import org.slf4j.event.Level;
+
+/** Prints the progress and the warnings of a load on stderr. */
+final class LoadProgress implements LoadListener {
+    private final Output output;
+    private final long interval;
+    private long shownAt = System.nanoTime();
+
+    LoadProgress(Output output, Duration interval) {
+        this.output = output;
+        this.interval = interval.toNanos();
+    }
+
+    @Override
+    public void progress(Phase phase, long bytes, long of) {
+        if (bytes > 0 && System.nanoTime() - shownAt >= interval) {
+            shownAt = System.nanoTime();
+            String done = switch (phase) {
+                case READ -> "Read ";
+                case CHECK -> "Checked ";
+                case LOAD -> "Loaded ";
+            };
+            output.tell(Level.INFO, done + Sizes.text(bytes) + (of == 0 ? "" : " of " + Sizes.text(of)));
+        }
+    }
+
+    @Override
+    public void warning(String text) {
+        output.tell(Level.WARN, text);
+    }
+}

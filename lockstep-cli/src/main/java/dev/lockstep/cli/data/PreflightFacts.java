@@ -1,0 +1,53 @@
+package dev.lockstep.cli.data;
+
+import dev.lockstep.cli.shared.Failures;
+import dev.lockstep.cli.shared.Output;
+import dev.lockstep.sync.Preflight;
+import dev.lockstep.topology.ShellText;
+import java.util.List;
+
+/**
+ * The result of the checks before a copy, as text and as JSON.
+ *
+ * @param ready whether the copy can start
+ */
+record PreflightFacts(int schemaVersion, String from, String to, boolean ready, List<FindingFacts> findings) {
+
+    /**
+     * One finding.
+     *
+     * @param weight OK, WARNING or FAILS
+     * @param advice empty if there is nothing to do
+     */
+    record FindingFacts(String weight, String seen, String advice) {}
+
+    static PreflightFacts of(DeploymentPair pair, Preflight preflight) {
+        return new PreflightFacts(
+                1,
+                pair.from().toString(),
+                pair.to().toString(),
+                preflight.isClear(),
+                preflight.findings().stream()
+                        .map(finding -> new FindingFacts(
+                                finding.weight().name(), Failures.masked(finding.seen()), finding.advice()))
+                        .toList());
+    }
+
+    void print(Output output) {
+        for (FindingFacts finding : findings) {
+            String weight = finding.weight().equals("OK")
+                    ? "ok       "
+                    : finding.weight().equals("FAILS") ? "FAILS    " : "warning  ";
+            output.line(weight
+                    + ShellText.inert(finding.seen() + (finding.advice().isEmpty() ? "" : ". " + finding.advice())));
+        }
+        long obstacles = findings.stream()
+                .filter(finding -> finding.weight().equals("FAILS"))
+                .count();
+        output.line(
+                obstacles == 0
+                        ? "Nothing stands in the way. Nothing was changed."
+                        : obstacles + (obstacles == 1 ? " thing stands" : " things stand")
+                                + " in the way. Nothing was changed.");
+    }
+}

@@ -1,0 +1,243 @@
+package dev.lockstep.cli.data;
+
+import dev.lockstep.cli.shared.CommonOptions;
+import dev.lockstep.cli.shared.DeploymentConverter;
+import dev.lockstep.cli.shared.ExitCode;
+import dev.lockstep.cli.shared.Output;
+import dev.lockstep.cli.shared.StopSignal;
+import dev.lockstep.cli.shared.VersionProvider;
+import dev.lockstep.sync.BackupListing;
+import dev.lockstep.sync.Existing;
+import dev.lockstep.sync.Load;
+import dev.lockstep.sync.Restore;
+import dev.lockstep.topology.Deployment;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import java.util.Locale;
+import java.util.concurrent.Callable;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code lockstep restore}: brings one moment of a backup back. */
+@Command(
+        name = "restore",
+        versionProvider = VersionProvider.class,
+        sortOptions = false,
+        abbreviateSynopsis = true,
+        description = {
+            "Restores one moment of a backup into a deployment, or into the folders of servers.",
+            "The target may be of another kind than the source, and have another number of shards. All files are checked"
+                    + " before the target changes. The backup may be running meanwhile."
+        },
+        footer = {
+            "",
+            "If the URI has no password, that of LOCKSTEP_TARGET_AUTH is used, or else that of REDISCLI_AUTH.",
+            "",
+            "Exit codes:",
+            "  0    restored",
+            "  1    the backup lacks that moment, the target has keys, or the command failed",
+            "  3    --salvage has left something out",
+            "  130  stopped before it was done",
+            "",
+            "Example:",
+            "  ${ROOT-COMMAND-NAME} restore backup --until 2026-12-22T14:30:00Z --to redis://new:6379"
+        })
+public final class RestoreCommand implements Callable<Integer> {
+    private static final List<String> ONLY_FOR_A_TARGET = List.of(
+            "--include",
+            "--exclude",
+            "--databases",
+            "--map-database",
+            "--map-prefix",
+            "--copy-name",
+            "--existing",
+            "--rate",
+            "--lose",
+            "--salvage",
+            "--allow-eviction",
+            "--dry-run");
+
+    /** The values of {@code --expiry}. */
+    private enum Expiry {
+        TRUE,
+        AS_THEN;
+
+        @Override
+        public String toString() {
+            return name().toLowerCase(Locale.ROOT).replace('_', '-');
+        }
+    }
+
+    @Parameters(paramLabel = "FOLDER", description = "The folder of the backup.")
+    @SuppressWarnings("NullAway.Init") // picocli sets it
+    private Path folder;
+
+    @Option(
+            names = "--until",
+            paramLabel = "TIME|NAME",
+            description =
+                    "A time with its zone such as 2026-12-22T14:30:00Z, seconds since 1970, or the name of an exact moment."
+                            + " Default: the latest moment.",
+            converter = Until.Converter.class,
+            order = 0)
+    private Until until = Until.LATEST;
+
+    @Option(
+            names = "--to",
+            paramLabel = "URI",
+            description = "The deployment that gets the data.",
+            converter = DeploymentConverter.OfTarget.class,
+            order = 1)
+    private @Nullable Deployment to;
+
+    @Option(
+            names = "--into",
+            paramLabel = "FOLDER",
+            description =
+                    "Instead of --to: a new folder that gets a folder for each shard, from which a server starts.",
+            order = 2)
+    private @Nullable Path into;
+
+    @Option(
+            names = "--list",
+            description = "Only list what can be restored: times, keys, sizes, gaps, and losses of keys.",
+            order = 2)
+    private boolean list;
+
+    @Mixin
+    private final KeyChoice keys = new KeyChoice();
+
+    @Option(
+            names = "--expiry",
+            paramLabel = "HOW",
+            description =
+                    "true: keys expire at their true times, so those that are overdue are gone. as-then: each key has as long"
+                            + " to live as it had at the moment. Default: true.",
+            order = 9)
+    private Expiry expiry = Expiry.TRUE;
+
+    @Option(
+            names = "--existing",
+            paramLabel = "WHAT",
+            description =
+                    "What to do if the target has keys that the options select. fail: restore nothing. keep: leave them alone, and add the missing ones. replace: remove them"
+                            + " first. wipe: empty the whole target first. Default: fail.",
+            order = 10)
+    private Existing existing = Existing.FAIL;
+
+    @Option(
+            names = "--rate",
+            paramLabel = "N",
+            description = "Limit per second: a number of keys and commands such as 5000, or of bytes such as 20M.",
+            converter = Rate.Converter.class,
+            order = 11)
+    private Rate rate = Rate.NONE;
+
+    @Option(names = "--lose", paramLabel = "WHAT", split = ",", description = "As for sync.", order = 12)
+    private String[] lose = {};
+
+    @Option(
+            names = "--salvage",
+            description =
+                    "If the moment is missing or damaged, restore each shard as far as it goes. Default: restore nothing.",
+            order = 13)
+    private boolean salvage;
+
+    @Option(
+            names = "--allow-eviction",
+            description = "Accept a target that evicts keys while it is filled. Default: that fails the restore.",
+            order = 13)
+    private boolean allowEviction;
+
+    @Option(names = "--dry-run", description = "Check the files and the target, and change no data.", order = 14)
+    private boolean dryRun;
+
+    @Option(names = "--json", description = "Print one JSON object.", order = 15)
+    private boolean json;
+
+    @Mixin
+    private final CommonOptions common = new CommonOptions();
+
+    @Override
+    public Integer call() throws Exception {
+        Output output = common.output();
+        if (list) {
+            return list(output);
+        }
+        LoadProgress progress = new LoadProgress(output, Duration.ofSeconds(1));
+        return StopSignal.stops(ExitCode.INTERRUPTED, () -> {
+            RestoreFacts facts;
+            if (to != null && into == null) {
+                facts = load(to, progress);
+            } else if (into != null && to == null) {
+                facts = write(into, progress);
+            } else {
+                throw common.misuse(new IllegalArgumentException(
+                        "Give either --to URI or --into FOLDER; or --list to see what can be restored"));
+            }
+            if (json) {
+                output.json(facts);
+            } else {
+                facts.print(output);
+            }
+            LoadFacts load = facts.load();
+            return !facts.leftOut().isEmpty() ? ExitCode.FINDINGS : load == null ? ExitCode.OK : load.exitCode();
+        });
+    }
+
+    private int list(Output output) {
+        try {
+            common.refuse(
+                    Stream.concat(Stream.of("--until", "--to", "--into", "--expiry"), ONLY_FOR_A_TARGET.stream())
+                            .toList(),
+                    "--list");
+        } catch (IllegalArgumentException e) {
+            throw common.misuse(e);
+        }
+        BackupList facts = BackupList.of(BackupListing.of(folder));
+        if (json) {
+            output.json(facts);
+        } else {
+            facts.print(output);
+        }
+        return ExitCode.OK.code();
+    }
+
+    private RestoreFacts load(Deployment target, LoadProgress progress) throws InterruptedException {
+        Restore moment = until.in(folder, salvage);
+        Load load;
+        try {
+            load = (expiry == Expiry.AS_THEN ? moment.asThenTo(target) : moment.to(target))
+                    .with(settings -> keys.applyTo(settings)
+                            .existing(existing)
+                            .keysPerSecond(rate.keys())
+                            .bytesPerSecond(rate.bytes())
+                            .lose(lose))
+                    .salvage(salvage)
+                    .allowEviction(allowEviction)
+                    .listener(progress);
+        } catch (IllegalArgumentException e) {
+            throw common.misuse(e);
+        }
+        return RestoreFacts.of(moment, LoadFacts.run(load, target, dryRun), List.of());
+    }
+
+    private RestoreFacts write(Path folders, LoadProgress progress) throws InterruptedException {
+        try {
+            common.refuse(ONLY_FOR_A_TARGET, "--into, which writes the files as they are; use --to");
+            if (expiry == Expiry.AS_THEN) {
+                throw new IllegalArgumentException(
+                        "--into writes the true expiry times; for --expiry as-then use --to");
+            }
+        } catch (IllegalArgumentException e) {
+            throw common.misuse(e);
+        }
+        Restore moment = until.in(folder, false);
+        return RestoreFacts.of(moment, null, moment.into(folders, progress));
+    }
+}

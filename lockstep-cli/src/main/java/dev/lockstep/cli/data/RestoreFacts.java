@@ -1,0 +1,91 @@
+package dev.lockstep.cli.data;
+
+import dev.lockstep.cli.shared.Output;
+import dev.lockstep.sync.Restore;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.UncheckedIOException;
+import java.math.BigDecimal;
+import java.nio.charset.StandardCharsets;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/** The result of {@code restore}, as text and as JSON. docs/json.md explains the fields. */
+record RestoreFacts(
+        int schemaVersion,
+        String time,
+        long epochMillis,
+        boolean exact,
+        @Nullable String name,
+        @Nullable LoadFacts load,
+        List<Folder> folders,
+        List<String> leftOut) {
+
+    /** Beside the default port, which a living server may have. */
+    private static final int FIRST_PORT = 6380;
+
+    /** A snapshot's magic, and the notes that name its server's release. */
+    private static final int HEAD = 64;
+
+    record Folder(String path, String slots) {}
+
+    static RestoreFacts of(Restore moment, @Nullable LoadFacts load, List<Restore.ServerFolder> folders) {
+        return new RestoreFacts(
+                1,
+                moment.time().toString(),
+                moment.time().toEpochMilli(),
+                moment.isExact(),
+                moment.name().orElse(null),
+                load,
+                folders.stream()
+                        .map(folder -> new Folder(folder.path().toAbsolutePath().toString(), folder.slots()))
+                        .toList(),
+                moment.leftOut());
+    }
+
+    void print(Output output) {
+        if (load != null) {
+            load.print(output);
+        }
+        int port = FIRST_PORT;
+        for (Folder folder : folders) {
+            output.line(server(Path.of(folder.path)) + " --appendonly yes --dir '" + folder.path.replace("'", "'\\''")
+                    + "'" + (folders.size() > 1 ? " --port " + port++ + "  # slots " + folder.slots : ""));
+        }
+        String when = time + " (" + BigDecimal.valueOf(epochMillis, 3) + ")";
+        if (!leftOut.isEmpty()) {
+            leftOut.forEach(part -> output.line("Left out: " + part + "."));
+            output.line("This is no moment: each shard is restored as far as it goes, the latest up to " + when + ".");
+        } else if (load != null && !load.damage().isEmpty()) {
+            output.line("Because of the damage, this is not the whole moment " + when + ".");
+        } else if (exact) {
+            output.line(
+                    "This is the exact moment '" + name + "', " + when + ": all shards were in this state at once.");
+        } else if (name != null) {
+            output.line("This is the moment '" + name + "', " + when + ": the last one before that loss of keys.");
+        } else {
+            output.line("This is a moment by the clock, " + when
+                    + ": each shard was in its state then, give or take some milliseconds.");
+        }
+    }
+
+    /** The program that has written the snapshot of a folder. Valkey before 9 has the magic of Redis, but a note of its own. */
+    private static String server(Path folder) {
+        try (DirectoryStream<Path> snapshots = Files.newDirectoryStream(folder.resolve("appendonlydir"), "*.rdb")) {
+            for (Path snapshot : snapshots) {
+                try (InputStream in = Files.newInputStream(snapshot)) {
+                    String head = new String(in.readNBytes(HEAD), StandardCharsets.ISO_8859_1);
+                    if (head.startsWith("VALKEY") || head.contains("valkey-ver")) {
+                        return "valkey-server";
+                    }
+                }
+            }
+            return "redis-server";
+        } catch (IOException e) {
+            throw new UncheckedIOException(folder + " was written, but cannot be read: " + e + ". Check its disk", e);
+        }
+    }
+}

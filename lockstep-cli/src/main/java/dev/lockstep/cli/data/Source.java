@@ -1,0 +1,52 @@
+package dev.lockstep.cli.data;
+
+import dev.lockstep.cli.shared.DeploymentConverter;
+import dev.lockstep.cli.shared.PathConverter;
+import dev.lockstep.topology.Deployment;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.util.Arrays;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.TypeConversionException;
+
+/**
+ * What {@code --from} names: a deployment, or files.
+ *
+ * @param deployment null for files
+ */
+record Source(@Nullable Deployment deployment, List<Path> files) {
+
+    private static final String FILE = "(?i)^file:(//(localhost)?(?=/))?";
+
+    /** Reads a URI, or {@code file:} and paths with commas between them. */
+    static final class Converter implements ITypeConverter<Source> {
+        @Override
+        public Source convert(String text) {
+            if (!text.regionMatches(true, 0, "file:", 0, "file:".length())) {
+                if (!text.contains("://") && text.matches("(?is)[./~].*|.*\\.(rdb|aof|gz)")) {
+                    throw new TypeConversionException("expected a URI. To load files, write file: before their path");
+                }
+                return new Source(new DeploymentConverter.OfSource().convert(text), List.of());
+            }
+            // A comma may be part of a name.
+            return new Source(
+                    null,
+                    Files.exists(path(text))
+                            ? List.of(path(text))
+                            : Arrays.stream(text.split(",", -1))
+                                    .map(String::strip)
+                                    .map(Converter::path)
+                                    .toList());
+        }
+
+        private static Path path(String text) {
+            String path = text.replaceFirst(FILE, "");
+            if (path.isEmpty()) {
+                throw new TypeConversionException("a path is empty; expected one such as file:dump.rdb");
+            }
+            return new PathConverter().convert(path);
+        }
+    }
+}

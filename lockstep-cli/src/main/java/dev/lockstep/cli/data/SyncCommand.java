@@ -1,0 +1,410 @@
+package dev.lockstep.cli.data;
+
+import dev.lockstep.cli.shared.CommonOptions;
+import dev.lockstep.cli.shared.ConfigOption;
+import dev.lockstep.cli.shared.Durations;
+import dev.lockstep.cli.shared.ExitCode;
+import dev.lockstep.cli.shared.Log;
+import dev.lockstep.cli.shared.Output;
+import dev.lockstep.cli.shared.Screen;
+import dev.lockstep.cli.shared.Sizes;
+import dev.lockstep.cli.shared.StopSignal;
+import dev.lockstep.cli.shared.VersionProvider;
+import dev.lockstep.sync.CutOver;
+import dev.lockstep.sync.Existing;
+import dev.lockstep.sync.Load;
+import dev.lockstep.sync.Proof;
+import dev.lockstep.sync.Sync;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.SyncProgress;
+import dev.lockstep.sync.SyncSettings;
+import dev.lockstep.sync.verify.Verify;
+import dev.lockstep.sync.verify.VerifyResult;
+import dev.lockstep.topology.TopologyException;
+import dev.lockstep.watch.Access;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Collections;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.Callable;
+import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.Consumer;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+
+/** {@code lockstep sync}: keeps a second deployment equal to a first. */
+@Command(
+        name = "sync",
+        versionProvider = VersionProvider.class,
+        sortOptions = false,
+        abbreviateSynopsis = true,
+        description = {
+            "Copies one deployment to another, and then every change, until you press Ctrl-C.",
+            "The two may be of different kinds, such as a single server and a Redis Cluster. Keys that only the target"
+                    + " has are removed. Nothing else may write to the target, except for other copies with --copy-name.",
+            "If the command is stopped or killed, start it again: it continues where it was, and applies nothing twice.",
+            "With --from file:PATH it loads files once, and ends: a dump.rdb, an appendonlydir, an appendonly.aof, or a"
+                    + " folder that has some. Commas separate several paths."
+        },
+        footer = {
+            "",
+            "If a URI has no password, that of LOCKSTEP_SOURCE_AUTH or LOCKSTEP_TARGET_AUTH is used, or else that of"
+                    + " REDISCLI_AUTH. For sentinels these are LOCKSTEP_SOURCE_SENTINEL_AUTH,"
+                    + " LOCKSTEP_TARGET_SENTINEL_AUTH and REDIS_SENTINEL_PASSWORD.",
+            "",
+            "For the forms of a URI see: ${ROOT-COMMAND-NAME} status --help",
+            "",
+            "Exit codes:",
+            "  0    stopped by Ctrl-C, or --until-caught-up, --cut-over or a load is done",
+            "  3    the two differ at the cut-over, or --salvage has left something out",
+            "  130  --until-caught-up, --cut-over or a load was stopped before it was done",
+            "",
+            "Examples:",
+            "  ${ROOT-COMMAND-NAME} sync --from redis://old:6379 --to redis-cluster://new:7000",
+            "  ${ROOT-COMMAND-NAME} sync --from file:dump.rdb --to redis-cluster://new:7000"
+        })
+public final class SyncCommand implements Callable<Integer> {
+    private static final Duration SECOND = Duration.ofSeconds(1);
+    private static final List<String> NOT_FOR_FILES = List.of(
+            "--spool",
+            "--spool-size",
+            "--ignore-source-memory",
+            "--accept-loss",
+            "--psync-command",
+            "--cut-over",
+            "--compare-paused",
+            "--writes-stopped",
+            "--hold",
+            "--listen",
+            "--verify-every",
+            "--verify-rate");
+
+    @Mixin
+    private final DeploymentPair pair = new DeploymentPair();
+
+    @Mixin
+    private final KeyChoice keys = new KeyChoice();
+
+    @Option(
+            names = "--spool",
+            paramLabel = "FOLDER",
+            description =
+                    "Folder for data that has arrived and is not applied yet. With the same folder, a restarted copy can"
+                            + " continue without copying everything again. Default: lockstep-spool.",
+            order = 11)
+    private @Nullable Path spool;
+
+    @Option(
+            names = "--spool-size",
+            paramLabel = "SIZE",
+            description =
+                    "Size limit of that folder for each shard of the source, such as 512M. It must have room for a snapshot"
+                            + " and for what is written meanwhile. Default: 8G.",
+            converter = Sizes.class,
+            order = 12)
+    private @Nullable Long spoolSize;
+
+    @Option(
+            names = "--existing",
+            paramLabel = "WHAT",
+            description =
+                    "What to do with keys that the target already has when a copy starts from the beginning. replace:"
+                            + " remove those that the source does not have. fail: refuse to start. wipe: empty the target first."
+                            + " Default: replace, but nothing is removed while the source holds no key at all. For files:"
+                            + " fail. keep, only for files: leave them alone, and add the missing ones.",
+            order = 10)
+    private Existing existing = Existing.REPLACE;
+
+    @Option(
+            names = "--rate",
+            paramLabel = "N",
+            description =
+                    "Limit for what is sent to the target per second: a number of keys (later of commands) such as 5000, or"
+                            + " of bytes such as 20M. Without PSYNC it also limits the reads at the source. Default: no limit.",
+            converter = Rate.Converter.class,
+            order = 13)
+    private Rate rate = Rate.NONE;
+
+    @Option(
+            names = "--ignore-source-memory",
+            description =
+                    "Start even if the backlog that a copy needs would fill the source's maxmemory, and eviction cannot"
+                            + " make room for it. The source may then refuse writes.",
+            order = 14)
+    private boolean ignoreSourceMemory;
+
+    @Option(
+            names = "--accept-loss",
+            description =
+                    "Copy a source that came back with less than half of its keys, and remove the others from the target."
+                            + " Holds until the copy is live again.",
+            order = 15)
+    private boolean acceptLoss;
+
+    @Option(
+            names = "--lose",
+            paramLabel = "WHAT",
+            split = ",",
+            description =
+                    "Parts of values to drop if the target cannot hold them: field-expiry, member-expiry, released-entries,"
+                            + " duplicate-ids. Default: the copy stops at such a value.",
+            order = 16)
+    private String[] lose = {};
+
+    @Option(
+            names = "--psync-command",
+            paramLabel = "NAME",
+            description = "The name of PSYNC at the source, if it was renamed there. Default: PSYNC.",
+            order = 17)
+    private String psyncCommand = "PSYNC";
+
+    @Option(
+            names = "--salvage",
+            description =
+                    "For files: load what is before the first damage of each server's files. Default: load nothing.",
+            order = 18)
+    private boolean salvage;
+
+    @Option(
+            names = "--allow-eviction",
+            description =
+                    "For files: accept a target that evicts keys while it is filled. Default: that fails the load.",
+            order = 18)
+    private boolean allowEviction;
+
+    @Option(
+            names = "--dry-run",
+            description =
+                    "Check both sides, print what would fail and what to expect, and change nothing. Exit code 0 if nothing"
+                            + " stands in the way, else 1.",
+            order = 19)
+    private boolean dryRun;
+
+    @Option(
+            names = "--until-caught-up",
+            description = "Stop as soon as the target has everything that the source has written.",
+            order = 20)
+    private boolean untilCaughtUp;
+
+    @Option(
+            names = "--cut-over",
+            description =
+                    "For a migration: once the target has caught up, compare the two, pause the writes of the source, and end"
+                            + " the copy. Exit code 0 if the application can now use the target, 3 if the two differ.",
+            order = 21)
+    private boolean cutOver;
+
+    @Option(
+            names = "--compare-paused",
+            description =
+                    "With --cut-over: compare every key while writes are paused. Default: compare while writes go on, and"
+                            + " pause only for the keys that changed last.",
+            order = 22)
+    private boolean comparePaused;
+
+    @Option(
+            names = "--writes-stopped",
+            description =
+                    "With --cut-over, for a source that cannot pause writes: you have stopped them. The cut-over fails if a"
+                            + " client writes all the same.",
+            order = 23)
+    private boolean writesStopped;
+
+    @Option(
+            names = "--hold",
+            paramLabel = "TIME",
+            description = "How much longer the source accepts no writes after --cut-over, at least 10s. Default: 60s.",
+            converter = Durations.class,
+            order = 24)
+    private Duration hold = Duration.ofMinutes(1);
+
+    @Option(names = "--json", description = "Print one JSON object per line, at each --interval.", order = 30)
+    private boolean json;
+
+    @Mixin
+    private final ServiceOptions unattended = new ServiceOptions();
+
+    @Mixin
+    @SuppressWarnings("UnusedVariable") // picocli acts on it by itself
+    private final ConfigOption config = new ConfigOption();
+
+    @Mixin
+    private final CommonOptions common = new CommonOptions();
+
+    @Override
+    public Integer call() throws Exception {
+        Output output = common.output();
+        if (unattended.logs()) {
+            Log.asService();
+        }
+        if (!pair.files().isEmpty()) {
+            return load(output);
+        }
+        SyncSettings settings;
+        Access access;
+        Verify verify;
+        try {
+            common.refuse(List.of("--salvage", "--allow-eviction"), "a deployment; it is for --from file:PATH");
+            if (existing == Existing.KEEP) {
+                throw new IllegalArgumentException(
+                        "--existing keep is for --from file:PATH and for restore: a copy that follows"
+                                + " its source must be the only writer of its keys. Choose fail or replace");
+            }
+            settings = settings(Sync.from(pair.from()).to(pair.to()));
+            access = unattended.access();
+            verify = comparison().rate(unattended.verifyRate());
+        } catch (IllegalArgumentException e) {
+            throw common.misuse(e);
+        }
+        if (dryRun) {
+            return StopSignal.stops(ExitCode.INTERRUPTED, () -> preflight(settings, output));
+        }
+        SyncLog log = new SyncLog(output, unattended.logs());
+        return StopSignal.stops(
+                untilCaughtUp || cutOver ? ExitCode.INTERRUPTED : ExitCode.OK,
+                () -> run(settings, access, verify, log, output),
+                () -> log.stopped(spool == null ? Path.of("lockstep-spool") : spool));
+    }
+
+    private int load(Output output) throws Exception {
+        Load load;
+        try {
+            common.refuse(NOT_FOR_FILES, "files, which are loaded once; leave it out");
+            load = Load.from(pair.files().toArray(Path[]::new))
+                    .to(pair.to())
+                    .with(this::settings)
+                    .salvage(salvage)
+                    .allowEviction(allowEviction);
+        } catch (IllegalArgumentException e) {
+            throw common.misuse(e);
+        }
+        LoadProgress progress = new LoadProgress(output, unattended.interval());
+        return StopSignal.stops(ExitCode.INTERRUPTED, () -> {
+            LoadFacts facts = LoadFacts.run(load.listener(progress), pair.to(), dryRun);
+            if (json) {
+                output.json(facts);
+            } else {
+                facts.print(output);
+            }
+            return facts.exitCode();
+        });
+    }
+
+    private SyncSettings settings(SyncSettings plain) {
+        SyncSettings settings = keys.applyTo(plain)
+                .keysPerSecond(rate.keys())
+                .bytesPerSecond(rate.bytes())
+                .ignoreSourceMemory(ignoreSourceMemory)
+                .acceptLoss(acceptLoss)
+                .writesStopped(writesStopped)
+                .lose(lose)
+                .psyncCommand(psyncCommand);
+        settings = common.isGiven("--existing") ? settings.existing(existing) : settings;
+        settings = spool == null ? settings : settings.spool(spool);
+        return spoolSize == null ? settings : settings.spoolBytes(spoolSize);
+    }
+
+    private Verify comparison() {
+        return keys.applyTo(Verify.between(pair.from(), pair.to())).lose(lose);
+    }
+
+    private ExitCode preflight(SyncSettings settings, Output output) throws InterruptedException {
+        PreflightFacts facts = PreflightFacts.of(pair, settings.preflight());
+        if (json) {
+            output.json(facts);
+        } else {
+            facts.print(output);
+        }
+        return facts.ready() ? ExitCode.OK : ExitCode.FAILURE;
+    }
+
+    private ExitCode run(SyncSettings settings, @Nullable Access access, Verify verify, SyncLog log, Output output)
+            throws InterruptedException {
+        SyncPace pace = new SyncPace(pair.from().toString(), pair.to().toString());
+        try (SyncService service = new SyncService(pace)) {
+            if (access != null) { // first, so that a port that is taken leaves the servers untouched
+                log.note("Listening on " + service.listen(access));
+            }
+            log.info("Copying from " + pair.from() + " to " + pair.to());
+            try (Sync sync = settings.listener(log).start()) {
+                log.follow(sync);
+                service.follow(sync);
+                Duration every = unattended.verifyEvery();
+                if (every != null) {
+                    service.compare(verify, every);
+                }
+                try {
+                    follow(sync, pace, log, output);
+                } finally {
+                    service.stopComparing();
+                }
+                return cutOver ? cutOver(sync, output) : ExitCode.OK;
+            }
+        }
+    }
+
+    /** Shows the progress until the copy is stopped, or has caught up if that is the goal. */
+    private void follow(Sync sync, SyncPace pace, SyncLog log, Output output) throws InterruptedException {
+        // However seldom the progress is shown, a failure must end the command at once.
+        Duration step = Collections.min(List.of(unattended.interval(), SECOND));
+        try (Screen screen = Screen.on(output, !json && !unattended.logs() && Output.isTerminal(1))) {
+            AtomicReference<Duration> due = new AtomicReference<>(Duration.ZERO);
+            Consumer<SyncProgress> look = now -> {
+                SyncFacts facts = pace.facts(now);
+                log.problems(now);
+                if (now.elapsed().compareTo(due.get()) >= 0) {
+                    due.set(now.elapsed().plus(unattended.interval()));
+                    show(facts, log, output, screen);
+                }
+            };
+            if (untilCaughtUp || cutOver) {
+                do {
+                    look.accept(sync.progress());
+                    log.throwIfInTheWay();
+                } while (!sync.awaitInStep(step));
+                show(pace.facts(sync.progress()), log, output, screen);
+            } else {
+                sync.await(step, look);
+            }
+        }
+    }
+
+    private ExitCode cutOver(Sync sync, Output output) throws InterruptedException {
+        AtomicReference<@Nullable VerifyResult> seen = new AtomicReference<>();
+        Proof live = comparison().liveProof(seen::set);
+        CutOver end;
+        try {
+            // As a plain proof it compares everything at once.
+            end = sync.cutOver(hold, comparePaused ? () -> live.holds() : live, json ? text -> {} : output::line);
+        } catch (TopologyException e) { // not a failure to connect: the copy was already running
+            throw new SyncException(
+                    "The two could not be compared: " + e.getMessage()
+                            + ". The source takes writes again, and the copy is unchanged; start the cut-over again",
+                    e);
+        }
+        CutOverFacts facts = CutOverFacts.of(pair, keys, end, Objects.requireNonNull(seen.get()));
+        if (json) {
+            output.json(facts);
+        } else {
+            facts.print(output);
+        }
+        return end.done()
+                ? ExitCode.OK
+                : facts.verification().verdict().equals("DIFFERENT") ? ExitCode.FINDINGS : ExitCode.FAILURE;
+    }
+
+    private void show(SyncFacts facts, SyncLog log, Output output, Screen screen) {
+        if (json) {
+            output.json(facts);
+        } else if (unattended.logs()) {
+            log.info("After " + SyncText.line(facts));
+        } else if (Output.isTerminal(1)) {
+            screen.show(SyncText.lines(facts));
+        } else {
+            output.line(SyncText.line(facts));
+        }
+    }
+}

@@ -1,0 +1,71 @@
+package dev.lockstep.cli.data;
+
+import dev.lockstep.sync.SyncProgress;
+import java.util.List;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The progress of a copy, as text and as JSON.
+ *
+ * @param elapsedMillis since this process began
+ * @param inStep whether the target follows, and holds all that the source was last seen to have written
+ * @param shards the shards of the source
+ */
+record SyncFacts(
+        int schemaVersion, String from, String to, long elapsedMillis, boolean inStep, List<ShardFacts> shards) {
+
+    static boolean isFollowing(SyncProgress.Phase phase) {
+        return phase == SyncProgress.Phase.CATCH_UP || phase == SyncProgress.Phase.LIVE;
+    }
+
+    /**
+     * One shard of the source.
+     *
+     * @param phase CONNECTING, FULL_COPY, CATCH_UP or LIVE
+     * @param snapshotBytes how much of the snapshot has been copied
+     * @param snapshotTotalBytes the size of the snapshot; null until the source reports it
+     * @param keys how many keys of the snapshot have been copied
+     * @param keysPerSecond the recent rate; null if there is none
+     * @param bytesPerSecond the recent rate of the snapshot, later of the stream; null if there is none
+     * @param secondsLeft until the snapshot has been copied; null if unknown
+     * @param commands how many commands and transactions of the stream have been applied
+     * @param lagBytes how much of the stream the target does not hold yet; null before the full copy is done
+     * @param lagMillis how long the oldest of those bytes has waited here; null before the full copy is done
+     * @param problem what blocks the copy; null if nothing does
+     */
+    record ShardFacts(
+            String shard,
+            String phase,
+            long snapshotBytes,
+            @Nullable Long snapshotTotalBytes,
+            long keys,
+            @Nullable Long keysPerSecond,
+            @Nullable Long bytesPerSecond,
+            @Nullable Long secondsLeft,
+            long commands,
+            @Nullable Long lagBytes,
+            @Nullable Long lagMillis,
+            @Nullable String problem) {
+
+        static ShardFacts of(SyncProgress.Lane lane, @Nullable Long keysPerSecond, @Nullable Long bytesPerSecond) {
+            boolean copying = lane.phase() == SyncProgress.Phase.FULL_COPY;
+            boolean following = isFollowing(lane.phase());
+            Long total = lane.snapshotTotal() < 0 ? null : (Long) lane.snapshotTotal();
+            return new ShardFacts(
+                    lane.shard(),
+                    lane.phase().name(),
+                    lane.snapshotBytes(),
+                    total,
+                    lane.keys(),
+                    copying ? keysPerSecond : null,
+                    bytesPerSecond,
+                    copying && total != null && bytesPerSecond != null && bytesPerSecond > 0
+                            ? (Long) ((total - lane.snapshotBytes() + bytesPerSecond - 1) / bytesPerSecond)
+                            : null,
+                    lane.units(),
+                    following ? lane.lagBytes() : null,
+                    following ? lane.lagMillis() : null,
+                    lane.trouble().isEmpty() ? null : lane.trouble());
+        }
+    }
+}

@@ -1,0 +1,63 @@
+package dev.lockstep.cli.data;
+
+import dev.lockstep.cli.shared.TypedTime;
+import dev.lockstep.sync.BackupState;
+import dev.lockstep.sync.Restore;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.function.Supplier;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.ITypeConverter;
+
+/**
+ * What {@code --until} names: a time, the name of a moment, or with neither the latest moment.
+ *
+ * @param occurrence the number after {@code #}, for a time or a name that the backup has several times; 0 if there is none
+ */
+record Until(@Nullable Instant time, @Nullable String name, int occurrence) {
+
+    static final Until LATEST = new Until(null, null, 0);
+
+    private static final Pattern NUMBERED = Pattern.compile("(.*?) *#([1-9]\\d{0,5})");
+
+    Restore in(Path folder, boolean salvages) {
+        Restore.Choice choice = Restore.from(folder).salvage(salvages);
+        choice = occurrence == 0 ? choice : choice.occurrence(occurrence);
+        if (time != null) {
+            return choice.at(time);
+        }
+        return name == null || meansLatest(name, folder) ? choice.latest() : choice.named(name);
+    }
+
+    /** No moment has the present time yet, so "now" is the latest one too. A moment that has such a name wins. */
+    private static boolean meansLatest(String name, Path folder) {
+        return name.matches("(?i)latest|now")
+                && BackupState.of(folder).moments().stream()
+                        .noneMatch(moment -> moment.name().equals(name));
+    }
+
+    /** A name is one word that begins with a letter. All else is a time. */
+    static final class Converter implements ITypeConverter<Until> {
+        private final Supplier<Instant> clock;
+
+        Converter() {
+            this(Instant::now);
+        }
+
+        Converter(Supplier<Instant> clock) {
+            this.clock = clock;
+        }
+
+        @Override
+        public Until convert(String typed) {
+            Matcher numbered = NUMBERED.matcher(typed.strip());
+            String text = numbered.matches() ? numbered.group(1) : typed.strip();
+            int occurrence = numbered.matches() ? Integer.parseInt(numbered.group(2)) : 0;
+            return text.matches("[A-Za-z]\\S*")
+                    ? new Until(null, text, occurrence)
+                    : new Until(TypedTime.parse(text, clock.get()), null, occurrence);
+        }
+    }
+}

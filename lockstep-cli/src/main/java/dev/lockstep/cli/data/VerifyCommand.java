@@ -1,0 +1,248 @@
+package dev.lockstep.cli.data;
+
+import dev.lockstep.cli.shared.CommonOptions;
+import dev.lockstep.cli.shared.Durations;
+import dev.lockstep.cli.shared.ExitCode;
+import dev.lockstep.cli.shared.Output;
+import dev.lockstep.cli.shared.StopSignal;
+import dev.lockstep.cli.shared.VersionProvider;
+import dev.lockstep.sync.BackupState;
+import dev.lockstep.sync.FileCheck;
+import dev.lockstep.sync.FolderCheck;
+import dev.lockstep.sync.Load;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.sync.verify.Verify;
+import dev.lockstep.sync.verify.VerifyResult;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.List;
+import java.util.Optional;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code lockstep verify}: whether two deployments hold the same keys, or a backup is sound. */
+@Command(
+        name = "verify",
+        versionProvider = VersionProvider.class,
+        modelTransformer = DeploymentPair.NotRequired.class,
+        sortOptions = false,
+        abbreviateSynopsis = true,
+        description = {
+            "Compares two deployments, and names every key that differs. Or checks a backup.",
+            "The two may be of different kinds, such as a single server and a Redis Cluster. It compares in both"
+                    + " directions: values, types, expiry, streams with their groups, and functions. It says in what a key"
+                    + " differs, but never shows a value. It only reads.",
+            "Applications may write to both sides meanwhile: a key that differs is checked again until the difference"
+                    + " stays.",
+            "With a FOLDER it reads every value and command of a backup, or of the files of servers, and needs no server."
+        },
+        footer = {
+            "",
+            "If a URI has no password, that of LOCKSTEP_SOURCE_AUTH or LOCKSTEP_TARGET_AUTH is used, or else that of"
+                    + " REDISCLI_AUTH. For sentinels these are LOCKSTEP_SOURCE_SENTINEL_AUTH,"
+                    + " LOCKSTEP_TARGET_SENTINEL_AUTH and REDIS_SENTINEL_PASSWORD. To compare a replica, give its own address as redis://.",
+            "",
+            "For the forms of a URI see: ${ROOT-COMMAND-NAME} status --help",
+            "",
+            "Exit codes:",
+            "  0    equal, or the FOLDER is sound",
+            "  1    a key kept changing, there was none and --fail-on-empty was given, or the command failed",
+            "  3    different, or the FOLDER has damage, a gap or no moment",
+            "",
+            "Examples:",
+            "  ${ROOT-COMMAND-NAME} verify /var/backups/redis",
+            "  ${ROOT-COMMAND-NAME} verify --from redis://old:6379 --to redis-cluster://new:7000"
+        })
+public final class VerifyCommand implements Callable<Integer> {
+    private static final List<String> ONLY_TO_COMPARE = List.of(
+            "--from",
+            "--to",
+            "--include",
+            "--exclude",
+            "--databases",
+            "--map-database",
+            "--map-prefix",
+            "--copy-name",
+            "--rate",
+            "--patience",
+            "--name",
+            "--fail-on-empty",
+            "--lose");
+
+    @Parameters(paramLabel = "FOLDER", arity = "0..1", description = "A backup, or the files of servers, to check.")
+    private @Nullable Path folder;
+
+    @Option(
+            names = "--deep",
+            description =
+                    "With a FOLDER: also restore it into --to, which must be empty and keeps the data, and count the keys in"
+                            + " which that differs from the living deployment --from.",
+            order = 2)
+    private boolean deep;
+
+    @Option(
+            names = "--max-age",
+            paramLabel = "TIME",
+            description =
+                    "With the FOLDER of a backup, for a monitor: exit with 0 if its latest moment can be restored and is not older than this,"
+                            + " whatever gaps lie before. Else with 3.",
+            converter = Durations.class,
+            order = 2)
+    private @Nullable Duration maxAge;
+
+    @Mixin
+    private final DeploymentPair pair = new DeploymentPair();
+
+    @Mixin
+    private final KeyChoice keys = new KeyChoice();
+
+    @Option(
+            names = "--rate",
+            paramLabel = "N",
+            description = "Number of keys to read per second at most. Default: no limit.",
+            order = 6)
+    private @Nullable Long rate;
+
+    @Option(
+            names = "--patience",
+            paramLabel = "TIME",
+            description =
+                    "How long a key may take until both sides agree on it. Give 5 times as long as the target may lag."
+                            + " Default: 10s.",
+            converter = Durations.class,
+            order = 7)
+    private @Nullable Duration patience;
+
+    @Option(
+            names = "--name",
+            paramLabel = "N",
+            description = "Number of keys to name at most. All are counted. Default: 100.",
+            order = 8)
+    private @Nullable Integer named;
+
+    @Option(
+            names = "--fail-on-empty",
+            description =
+                    "End with exit code 1 if there was no key to compare, for example because of a wrong pattern.",
+            order = 9)
+    private boolean failOnEmpty;
+
+    @Option(
+            names = "--lose",
+            paramLabel = "WHAT",
+            split = ",",
+            description = "As for sync. With field-expiry, the expiry times of hash fields are not compared.",
+            order = 10)
+    private String[] lose = {};
+
+    @Option(names = "--json", description = "Print one JSON object.", order = 11)
+    private boolean json;
+
+    @Mixin
+    private final CommonOptions common = new CommonOptions();
+
+    @Override
+    public Integer call() throws Exception {
+        Output output = common.output();
+        Path files = folder;
+        if (files == null) {
+            Verify verify = plan();
+            return StopSignal.stops(ExitCode.INTERRUPTED, () -> run(verify, output));
+        }
+        if (files.toString().matches("(?is)(redis|valkey)[a-z-]*:/.*")) { // it may have a password
+            throw common.misuse(new IllegalArgumentException("Expected a folder. Give URIs with --from and --to"));
+        }
+        return StopSignal.stops(ExitCode.INTERRUPTED, () -> check(files, output));
+    }
+
+    private ExitCode check(Path files, Output output) throws InterruptedException {
+        LoadProgress progress = new LoadProgress(output, Duration.ofSeconds(1));
+        Load load = null;
+        Verify verify = deep ? plan() : null;
+        try {
+            common.refuse(deep ? List.of() : ONLY_TO_COMPARE, "a FOLDER without --deep");
+            if (deep) {
+                load = Load.from(files)
+                        .to(pair.to())
+                        .with(settings -> keys.applyTo(settings).lose(lose));
+            }
+        } catch (IllegalArgumentException e) {
+            throw common.misuse(e);
+        }
+        FolderCheck found = examine(files, progress);
+        FileCheck check = found.files();
+        VerifyFacts compared = null;
+        if (load != null && verify != null && check.verdict().compareTo(FileCheck.Verdict.GAPS) <= 0) {
+            load.listener(progress).run();
+            compared = VerifyFacts.of(pair, keys, compare(verify, output));
+        }
+        FolderFacts.Age age = maxAge == null ? null : FolderFacts.Age.of(found.restores(), maxAge, Instant.now());
+        FolderFacts facts = FolderFacts.of(check, compared, age);
+        if (json) {
+            output.json(facts);
+        } else {
+            facts.print(output);
+        }
+        return (age == null ? check.verdict() == FileCheck.Verdict.SOUND : age.ok()) ? ExitCode.OK : ExitCode.FINDINGS;
+    }
+
+    /** For a monitor, a folder that is gone or cannot be read is a finding too. */
+    private FolderCheck examine(Path files, LoadProgress progress) throws InterruptedException {
+        if (maxAge == null) {
+            return FolderCheck.of(files, progress);
+        }
+        try {
+            BackupState.of(files); // refuses the files of servers, which have no age
+            return FolderCheck.of(files, progress);
+        } catch (SyncException e) {
+            return new FolderCheck(
+                    new FileCheck(Optional.empty(), 0, 0, 0, List.of(String.valueOf(e.getMessage())), List.of()),
+                    Optional.empty());
+        }
+    }
+
+    private Verify plan() {
+        try {
+            common.refuse(
+                    folder == null ? List.of("--deep", "--max-age") : List.of("--fail-on-empty"),
+                    folder == null ? "two deployments; name a FOLDER too" : "a FOLDER");
+            for (String option : List.of("--from", "--to")) {
+                if (!common.isGiven(option)) {
+                    throw new IllegalArgumentException("Missing required option: '" + option + "=URI'");
+                }
+            }
+            Verify verify = keys.applyTo(Verify.between(pair.from(), pair.to())).lose(lose);
+            verify = rate == null ? verify : verify.rate(rate);
+            verify = named == null ? verify : verify.named(named);
+            return patience == null ? verify : verify.patience(patience);
+        } catch (IllegalArgumentException e) {
+            throw common.misuse(e);
+        }
+    }
+
+    private static VerifyResult compare(Verify verify, Output output) throws InterruptedException {
+        try (VerifyProgressLine line = new VerifyProgressLine(output)) {
+            return verify.listener(line).run();
+        }
+    }
+
+    private ExitCode run(Verify verify, Output output) throws InterruptedException {
+        VerifyResult result = compare(verify, output);
+        VerifyFacts facts = VerifyFacts.of(pair, keys, result);
+        if (json) {
+            output.json(facts);
+        } else {
+            facts.print(output);
+        }
+        return switch (result.verdict()) {
+            case EQUAL -> failOnEmpty && result.keys() == 0 ? ExitCode.FAILURE : ExitCode.OK;
+            case DIFFERENT -> ExitCode.FINDINGS;
+            case UNSETTLED -> ExitCode.FAILURE;
+        };
+    }
+}

@@ -1,0 +1,160 @@
+package dev.lockstep.cli.drill;
+
+import dev.lockstep.drill.CacheResult;
+import dev.lockstep.drill.DatabaseOutage;
+import dev.lockstep.drill.DatabaseResult;
+import java.nio.file.Path;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Map;
+
+/**
+ * The JSON result of a database drill. Times of faults count from the first call.
+ *
+ * @param verdict of Lockstep's caches together: VALID, INVALID or UNKNOWN
+ * @param reasons why the verdict is not VALID
+ * @param command the command line that repeats the drill
+ * @param load a description of each cache's load
+ * @param caches Lockstep's caches, and then the controls
+ */
+record DatabaseFacts(
+        int schemaVersion,
+        String verdict,
+        List<String> reasons,
+        String command,
+        String report,
+        String topology,
+        long seed,
+        long lengthMillis,
+        int failovers,
+        List<String> servers,
+        List<String> load,
+        List<DrillFacts.FaultFacts> faults,
+        List<CacheFacts> caches,
+        List<OutageFacts> databaseFaults,
+        List<PodFacts> podFaults) {
+
+    /** A fault that struck one pod alone. */
+    record PodFacts(String kind, int pod, long fromMillis, long healedMillis) {}
+
+    /**
+     * One fault of the database. A time is -1 if the drill ended before it.
+     *
+     * @param alone whether no other fault postponed {@code dueMillis}
+     * @param dueMillis when the writers of Lockstep's caches should be back on an idle machine
+     * @param backMillis when they were back, by the name of the cache
+     */
+    record OutageFacts(
+            String kind,
+            boolean alone,
+            long fromMillis,
+            long healedMillis,
+            long backWithoutCacheMillis,
+            long dueMillis,
+            Map<String, Long> backMillis) {}
+
+    /**
+     * The result of one cache.
+     *
+     * @param control whether the cache runs only for comparison
+     * @param disagreements how often it disagreed with the database, against its promise
+     * @param oldReadsAllowed reads of older values that its promise allows
+     * @param hits the share of its reads that Redis answered, from 0 to 1
+     * @param calmHits the same outside of faults; -1 if there was no such time, as with the next two
+     * @param partMedianMicros how long it held up a transaction, outside of faults
+     * @param readsFromReplica reads whose own load a replica of the database answered
+     * @param oldReadsExcused old values among those that are no disagreement
+     * @param transactionsRefused those that failed after the {@code dueMillis} of a fault
+     */
+    record CacheFacts(
+            String name,
+            boolean control,
+            String verdict,
+            List<String> reasons,
+            Map<String, Integer> disagreements,
+            long oldReadsAllowed,
+            long reads,
+            double hits,
+            double calmHits,
+            long commits,
+            Map<String, Long> failures,
+            long partMedianMicros,
+            long partP99Micros,
+            long partLongestMicros,
+            long readsFromReplica,
+            long oldReadsExcused,
+            long nearHits,
+            long refreshes,
+            long transactionsRefused) {}
+
+    static DatabaseFacts of(DatabaseResult result, Path report) {
+        return new DatabaseFacts(
+                1,
+                result.verdict().kind().name(),
+                result.verdict().reasons(),
+                result.settings().command(),
+                report.toString(),
+                result.settings().topology().id(),
+                result.settings().seed(),
+                result.lengthNanos() / 1_000_000,
+                result.failovers(),
+                result.servers(),
+                result.load(),
+                result.faults().stream().map(DrillFacts::fault).toList(),
+                result.caches().stream().map(DatabaseFacts::cache).toList(),
+                result.outages().stream().map(DatabaseFacts::outage).toList(),
+                result.podFaults().stream()
+                        .map(fault -> new PodFacts(
+                                fault.kind().id(), fault.pod(), millis(fault.fromNanos()), millis(fault.healedNanos())))
+                        .toList());
+    }
+
+    private static OutageFacts outage(DatabaseOutage outage) {
+        Map<String, Long> back = new LinkedHashMap<>();
+        outage.backNanos().forEach((cache, nanos) -> back.put(cache, millis(nanos)));
+        return new OutageFacts(
+                outage.kind().id(),
+                outage.isAlone(),
+                millis(outage.fromNanos()),
+                millis(outage.healedNanos()),
+                millis(outage.withoutCacheNanos()),
+                millis(outage.dueNanos()),
+                back);
+    }
+
+    private static long millis(long nanos) {
+        return nanos == DatabaseOutage.NEVER ? -1 : nanos / 1_000_000;
+    }
+
+    private static CacheFacts cache(CacheResult cache) {
+        Map<String, Integer> disagreements = new LinkedHashMap<>();
+        cache.findings()
+                .forEach(finding -> disagreements.put(
+                        finding.what().title(), finding.found().size()));
+        CacheResult.Figures figures = cache.figures();
+        return new CacheFacts(
+                cache.name(),
+                cache.isControl(),
+                cache.verdict().kind().name(),
+                cache.verdict().reasons(),
+                disagreements,
+                figures.allowed(),
+                figures.reads(),
+                figures.hits(),
+                figures.calmHits(),
+                figures.commits(),
+                figures.failures(),
+                micros(figures.part().median()),
+                micros(figures.part().p99()),
+                micros(figures.part().longest()),
+                figures.fromReplica(),
+                figures.excused(),
+                figures.nearHits(),
+                figures.refreshes(),
+                figures.refused());
+    }
+
+    private static long micros(long nanos) {
+        return nanos < 0 ? -1 : nanos / 1_000;
+    }
+}

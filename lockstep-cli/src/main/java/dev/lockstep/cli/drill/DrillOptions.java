@@ -1,0 +1,331 @@
+package dev.lockstep.cli.drill;
+
+import dev.lockstep.cli.shared.Durations;
+import dev.lockstep.drill.CopyDrillSettings;
+import dev.lockstep.drill.CopyFault;
+import dev.lockstep.drill.DatabaseDrillSettings;
+import dev.lockstep.drill.DatabaseFault;
+import dev.lockstep.drill.DatabaseSetup;
+import dev.lockstep.drill.DrillEndpoint;
+import dev.lockstep.drill.DrillSettings;
+import dev.lockstep.drill.FaultKind;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.Locale;
+import java.util.Set;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+
+/** The options that make a drill's settings. An option that is not given keeps the default of the settings. */
+final class DrillOptions {
+
+    private static final String POSTGRESQL = "/postgres-linux-x86_64.txz";
+
+    /** What a drill is about. */
+    enum Workload {
+        /** The promises of the client, by {@link DrillOptions#settings}. */
+        CLIENT,
+        /** Whether a copy stays equal, by {@link DrillOptions#copySettings}. */
+        SYNC,
+        /** Whether caches agree with their database, by {@link DrillOptions#databaseSettings}. */
+        DATABASE;
+
+        String id() {
+            return name().toLowerCase(Locale.ROOT);
+        }
+    }
+
+    @Option(
+            names = "--workload",
+            paramLabel = "WHAT",
+            description =
+                    "client checks the promises of the client, sync whether a copy stays equal, database whether caches agree"
+                            + " with the database behind them; default client.",
+            order = 0)
+    private String workload = Workload.CLIENT.id();
+
+    @Option(
+            names = "--topology",
+            paramLabel = "KIND",
+            description =
+                    "Which servers to start: sentinel, cluster, or endpoint for servers behind one address; default sentinel.",
+            order = 1)
+    private @Nullable String topology;
+
+    @Option(
+            names = "--endpoint",
+            paramLabel = "MODEL",
+            description =
+                    "With --topology endpoint, how the address behaves: elasticache, azure, envoy, plain, or service for a"
+                            + " Kubernetes Service; default elasticache. An unknown name prints the whole list.",
+            order = 1)
+    private @Nullable String endpoint;
+
+    @Option(
+            names = "--source",
+            paramLabel = "KIND",
+            description =
+                    "With --workload sync, what to copy from: standalone, sentinel or cluster; by default the seed"
+                            + " decides.",
+            order = 9)
+    private @Nullable String source;
+
+    @Option(
+            names = "--target",
+            paramLabel = "KIND",
+            description = "With --workload sync, what to copy to. Takes the same values as --source.",
+            order = 10)
+    private @Nullable String target;
+
+    @Option(
+            names = "--keys",
+            paramLabel = "N",
+            description = "With --workload sync, how many keys the source holds before the copy begins.",
+            order = 11)
+    private @Nullable Integer keys;
+
+    @Option(
+            names = "--without-psync",
+            paramLabel = "HOW",
+            description =
+                    "With --workload sync, the source refuses PSYNC. HOW it tells which keys change: tracking, events or none."
+                            + " The faults are then a fixed set, and the default rate is 2000.",
+            order = 11)
+    private @Nullable String withoutPsync;
+
+    @Option(
+            names = "--duration",
+            paramLabel = "TIME",
+            description =
+                    "How long to make calls, 5s to 1h; default 60s if faults are drawn. With --workload sync about how"
+                            + " long the faults go on, one every ten seconds; default 40s. With --workload database 10s to 1h;"
+                            + " default 30s.",
+            converter = Durations.class,
+            order = 2)
+    private @Nullable Duration duration;
+
+    @Option(
+            names = "--faults",
+            paramLabel = "LIST",
+            description =
+                    "The faults to draw from, separated by commas; default all. With --workload sync the default is usual:"
+                            + " all but empty-source and exchange-source; with --workload database all that strike a primary"
+                            + " or move slots. An unknown name prints the list.",
+            order = 3)
+    private @Nullable String faults;
+
+    @Option(
+            names = "--seed",
+            paramLabel = "N",
+            description = "Decides the faults and the workload. The same seed gives the same schedule; default 1.",
+            order = 4)
+    private @Nullable Long seed;
+
+    @Option(
+            names = "--rate",
+            paramLabel = "N",
+            description = "Calls per second of each client; with --workload sync, writes per second.",
+            order = 5)
+    private @Nullable Integer rate;
+
+    @Option(names = "--threads", paramLabel = "N", description = "Threads per client.", order = 6)
+    private @Nullable Integer threads;
+
+    @Option(
+            names = "--timeout",
+            paramLabel = "TIME",
+            description = "How long one call may take.",
+            converter = Durations.class,
+            order = 7)
+    private @Nullable Duration timeout;
+
+    @Option(
+            names = "--server-bin",
+            paramLabel = "FILE",
+            description = "The redis-server or valkey-server to run instead of the one that comes with Lockstep.",
+            order = 8)
+    private @Nullable Path serverBin;
+
+    @Option(
+            names = "--database-faults",
+            paramLabel = "LIST",
+            description = "With --workload database, what happens to the database: end-connections, restart,"
+                    + " switchover; and to one process of the application: stale-address, stop-pod, cut-pod-redis,"
+                    + " cut-pod-database. Separated by commas, or none; default all.",
+            order = 12)
+    private @Nullable String databaseFaults;
+
+    @Option(
+            names = "--database-bin",
+            paramLabel = "FILE",
+            description = "With --workload database, the server of MariaDB or MySQL to run instead of PostgreSQL,"
+                    + " as .ci/servers unpacks it. Needs --database-driver.",
+            order = 13)
+    private @Nullable Path databaseBin;
+
+    @Option(
+            names = "--database-driver",
+            paramLabel = "JAR",
+            description = "With --workload database, the JDBC driver for --database-bin.",
+            order = 14)
+    private @Nullable Path databaseDriver;
+
+    @Option(
+            names = "--pgpool-bin",
+            paramLabel = "FILE",
+            description =
+                    "With --workload database, the Pgpool-II to run in front of PostgreSQL. It sends reads to a replica.",
+            order = 15)
+    private @Nullable Path pgpoolBin;
+
+    @Option(
+            names = "--older-release",
+            paramLabel = "JAR",
+            description = "With --workload database, the lockstep.jar of an older release. It makes the tables"
+                    + " and runs half of the processes, as during a deployment.",
+            order = 16)
+    private @Nullable Path olderRelease;
+
+    @Option(
+            names = "--no-controls",
+            description = "With --workload database, leave out the usual ways to evict, which lightens the load.",
+            order = 17)
+    private boolean noControls;
+
+    /** Throws an IllegalArgumentException for an unknown workload. */
+    Workload workload() {
+        return Arrays.stream(Workload.values())
+                .filter(known -> known.id().equals(workload))
+                .findFirst()
+                .orElseThrow(() -> new IllegalArgumentException(
+                        "the workload is client, sync or database; got '" + workload + "'"));
+    }
+
+    /** Throws an IllegalArgumentException for a value that is out of its range, or that has no meaning for caches. */
+    DatabaseDrillSettings databaseSettings() {
+        refuseSyncOptions();
+        String instead = "the load is fixed, and the report says what it is";
+        refuse("--endpoint", endpoint, "leave it out");
+        refuse("--rate", rate, instead);
+        refuse("--threads", threads, instead);
+        refuse("--timeout", timeout, instead);
+        DrillSettings.Topology what = servers();
+        DatabaseDrillSettings settings = DatabaseDrillSettings.random(what, seed == null ? 1 : seed)
+                .withServerBin(serverBin)
+                .withDatabase(database());
+        settings = duration == null ? settings : settings.withDuration(duration);
+        return faults == null ? settings : settings.withFaults(FaultKind.parse(faults, what));
+    }
+
+    private DatabaseSetup database() {
+        if (databaseBin != null && databaseDriver == null) {
+            throw new IllegalArgumentException(
+                    "--database-bin needs a JDBC driver, which does not come along because of its licence;"
+                            + " add --database-driver with the jar of mariadb-java-client or mysql-connector-j");
+        }
+        if (databaseBin == null && DrillOptions.class.getResource(POSTGRESQL) == null) {
+            throw new IllegalArgumentException("--workload database needs PostgreSQL, which this package leaves out;"
+                    + " run it with the complete command: java -jar lockstep.jar drill --workload database");
+        }
+        return new DatabaseSetup(
+                databaseFaults == null ? DatabaseSetup.USUAL.faults() : DatabaseFault.parse(databaseFaults),
+                file("--database-bin", databaseBin),
+                file("--database-driver", databaseDriver),
+                file("--pgpool-bin", pgpoolBin),
+                file("--older-release", olderRelease),
+                !noControls);
+    }
+
+    private static @Nullable Path file(String option, @Nullable Path file) {
+        if (file != null && !Files.isRegularFile(file)) {
+            throw new IllegalArgumentException(option + " needs a file, and " + file + " is none; check the path");
+        }
+        return file;
+    }
+
+    private void refuseDatabaseOptions() {
+        String instead = "use --workload " + Workload.DATABASE.id();
+        refuse("--database-faults", databaseFaults, instead);
+        refuse("--database-bin", databaseBin, instead);
+        refuse("--database-driver", databaseDriver, instead);
+        refuse("--pgpool-bin", pgpoolBin, instead);
+        refuse("--older-release", olderRelease, instead);
+        refuse("--no-controls", noControls ? true : null, instead);
+    }
+
+    private DrillSettings.Topology servers() {
+        return DrillSettings.Topology.parse(topology == null ? "sentinel" : topology);
+    }
+
+    private void refuseSyncOptions() {
+        String instead = workload() == Workload.CLIENT ? "add --workload " + Workload.SYNC.id() : "leave it out";
+        refuse("--source", source, instead);
+        refuse("--target", target, instead);
+        refuse("--keys", keys, instead);
+        refuse("--without-psync", withoutPsync, instead);
+    }
+
+    /** Throws an IllegalArgumentException for a value that is out of its range, or that has no meaning for a copy. */
+    CopyDrillSettings copySettings() {
+        refuseDatabaseOptions();
+        refuse("--topology", topology, "use --source and --target");
+        refuse("--endpoint", endpoint, "leave it out");
+        refuse("--threads", threads, "one thread writes");
+        refuse("--timeout", timeout, "leave it out");
+        CopyDrillSettings settings = CopyDrillSettings.random(seed == null ? 1 : seed);
+        if (faults != null) {
+            settings = settings.withFaults(CopyFault.parse(faults));
+        }
+        settings = settings.between(kind(source), kind(target)).withServerBin(serverBin);
+        if (withoutPsync != null) {
+            settings = settings.withoutPsync(CopyDrillSettings.Changes.parse(withoutPsync));
+        }
+        settings = duration == null ? settings : settings.withDuration(duration);
+        settings = rate == null ? settings : settings.withRate(rate);
+        return keys == null ? settings : settings.withKeys(keys);
+    }
+
+    private static CopyDrillSettings.@Nullable Kind kind(@Nullable String id) {
+        return id == null ? null : CopyDrillSettings.Kind.parse(id);
+    }
+
+    private void refuse(String option, @Nullable Object value, String instead) {
+        if (value != null) {
+            throw new IllegalArgumentException(option + " means nothing with --workload " + workload + "; " + instead);
+        }
+    }
+
+    /** Throws an IllegalArgumentException for a value that is out of its range, or that has a meaning only for a copy. */
+    DrillSettings settings(boolean drawn) {
+        refuseDatabaseOptions();
+        refuseSyncOptions();
+        DrillSettings.Topology what = servers();
+        boolean story = !drawn && seed == null && duration == null && faults == null;
+        DrillSettings settings =
+                story ? DrillSettings.story(what) : DrillSettings.random(what, seed == null ? 1 : seed);
+        if (endpoint != null) {
+            if (what != DrillSettings.Topology.ENDPOINT) {
+                throw new IllegalArgumentException("--endpoint needs --topology endpoint");
+            }
+            settings = settings.withEndpoint(new DrillEndpoint(endpoint));
+        }
+        if (duration != null) {
+            settings = settings.withDuration(duration);
+        }
+        if (faults != null) {
+            Set<FaultKind> kinds = FaultKind.parse(faults, what);
+            if (faults.strip().equals("all")) {
+                kinds.add(FaultKind.PAUSE_APP); // the other workloads lack it
+            }
+            settings = settings.withFaults(kinds);
+        }
+        DrillSettings.Load usual = settings.load();
+        return settings.withServerBin(serverBin)
+                .withLoad(new DrillSettings.Load(
+                        threads == null ? usual.threads() : threads,
+                        rate == null ? usual.rate() : rate,
+                        timeout == null ? usual.timeout() : timeout));
+    }
+}

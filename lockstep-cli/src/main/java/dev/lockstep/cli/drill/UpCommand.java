@@ -1,0 +1,205 @@
+package dev.lockstep.cli.drill;
+
+import dev.lockstep.cli.shared.CommonOptions;
+import dev.lockstep.cli.shared.ExitCode;
+import dev.lockstep.cli.shared.Output;
+import dev.lockstep.cli.shared.StopSignal;
+import dev.lockstep.cli.shared.VersionProvider;
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalRedis;
+import dev.lockstep.local.LocalRedisException;
+import dev.lockstep.local.LocalServer;
+import java.nio.file.Path;
+import java.util.List;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code lockstep up}: real servers on this machine, for as long as the command runs. */
+@Command(
+        name = "up",
+        versionProvider = VersionProvider.class,
+        sortOptions = false,
+        abbreviateSynopsis = true,
+        description = {
+            "Starts real Redis servers on 127.0.0.1 until you press Ctrl-C.",
+            "The first line that it prints is their URI. When the command ends, for whatever reason, the servers stop"
+                    + " and their files are deleted, except those in --dir."
+        },
+        footer = {
+            "",
+            "Kill or freeze any of the listed processes to see what happens. With sentinels, and in a cluster, a replica"
+                    + " takes over when its primary dies.",
+            "",
+            "The sentinels call the primary mymaster. They ask clients for a password only if you gave them one. The"
+                    + " shards of a cluster have equal numbers of slots.",
+            "",
+            "Examples:",
+            "  ${ROOT-COMMAND-NAME} up sentinel",
+            "  ${ROOT-COMMAND-NAME} up cluster --shards 4",
+            "  REDISCLI_AUTH=mypassword ${ROOT-COMMAND-NAME} up sentinel --replicas 1"
+        })
+public final class UpCommand implements Callable<Integer> {
+    private static final int MOST_LOOKS = 150;
+    private static final long BETWEEN_LOOKS_MILLIS = 100;
+
+    @Parameters(
+            paramLabel = "standalone|sentinel|cluster",
+            converter = UpKind.Converter.class,
+            description = "standalone: one server. sentinel: a primary, 2 replicas and 3 sentinels. cluster: 3 shards,"
+                    + " each with a primary and a replica.")
+    @SuppressWarnings("NullAway.Init") // picocli sets it
+    private UpKind kind;
+
+    @Option(
+            names = "--shards",
+            paramLabel = "N",
+            description =
+                    "Number of shards of the cluster. With fewer than 3, no replica can take over when a primary dies.",
+            order = 0)
+    private @Nullable Integer shards;
+
+    @Option(names = "--replicas", paramLabel = "N", description = "Number of replicas of each primary.", order = 1)
+    private @Nullable Integer replicas;
+
+    @Option(
+            names = "--sentinels",
+            paramLabel = "N",
+            description = "Number of sentinels. A majority of them must agree to a failover.",
+            order = 2)
+    private @Nullable Integer sentinels;
+
+    @Option(
+            names = "--port",
+            paramLabel = "PORT",
+            description =
+                    "Port of the single server, of the first sentinel, or of the first node of the cluster. The other"
+                            + " sentinels or nodes use the next ports. Default: 6379, 26379 or 7000, or free ports if these are"
+                            + " in use.",
+            order = 3)
+    private @Nullable Integer port;
+
+    @Mixin
+    private final Secrets secrets = new Secrets();
+
+    @Option(
+            names = "--tls",
+            description = "Accept only TLS connections. Certificates are made for these servers.",
+            order = 15)
+    private boolean tls;
+
+    @Option(
+            names = "--server-bin",
+            paramLabel = "FILE",
+            description = "The redis-server or valkey-server to run. Default: the Redis that comes with Lockstep.",
+            order = 20)
+    private @Nullable Path serverBin;
+
+    @Option(
+            names = "--dir",
+            paramLabel = "FOLDER",
+            description = "Folder for data, configuration and logs. It must be new or empty.",
+            order = 21)
+    private @Nullable Path dir;
+
+    @Option(names = "--json", description = "Print one JSON object instead of text.", order = 30)
+    private boolean json;
+
+    @Mixin
+    private final CommonOptions common = new CommonOptions();
+
+    @Override
+    public Integer call() throws Exception {
+        Output output = common.output();
+        LocalRedis plan = plan(output);
+        return StopSignal.stops(ExitCode.OK, () -> run(plan, output));
+    }
+
+    private LocalRedis plan(Output output) {
+        try {
+            LocalRedis plan = kind.plan(size(), port, output).tls(tls);
+            String password = secrets.password(System.getenv(), output);
+            String sentinelPassword = secrets.sentinelPassword(output);
+            if (password != null) {
+                plan.password(password);
+            }
+            if (sentinelPassword != null) {
+                if (kind == UpKind.CLUSTER) {
+                    throw new IllegalArgumentException("A cluster has no sentinels, so there is no password of theirs");
+                }
+                plan.sentinelPassword(sentinelPassword);
+            }
+            if (serverBin != null) {
+                plan.serverBin(serverBin);
+            }
+            if (dir != null) {
+                plan.dir(dir);
+            }
+            return plan;
+        } catch (IllegalArgumentException e) {
+            throw common.misuse(e);
+        }
+    }
+
+    private UpKind.Size size() {
+        return new UpKind.Size(shards, replicas, sentinels);
+    }
+
+    private LocalDeployment start(LocalRedis plan, Output output) {
+        try {
+            return plan.start();
+        } catch (LocalRedisException e) {
+            if (port != null || kind.usualPortsAreFree(size())) {
+                throw e;
+            }
+            kind.takeFreePorts(plan, size(), output); // another process took a default port after the check
+            return plan.start();
+        }
+    }
+
+    /** Waits until CLUSTER SLOTS lists the replicas, because many clients ask only once, when they connect. */
+    private static void awaitReplicas(LocalDeployment cluster) throws InterruptedException {
+        int replicas = cluster.dataNodes().size() - cluster.primaries().size();
+        for (LocalServer node : cluster.dataNodes()) {
+            for (int looks = 0; looks < MOST_LOOKS && listedReplicas(node) < replicas; looks++) {
+                Thread.sleep(BETWEEN_LOOKS_MILLIS);
+            }
+        }
+    }
+
+    private static int listedReplicas(LocalServer node) {
+        int listed = 0;
+        try {
+            if (node.command("CLUSTER", "SLOTS") instanceof List<?> ranges) {
+                for (Object range : ranges) {
+                    // The first slot, the last one, the primary, and then the replicas
+                    listed += range instanceof List<?> parts ? parts.size() - 3 : 0;
+                }
+            }
+            return listed;
+        } catch (LocalRedisException e) {
+            return Integer.MAX_VALUE; // the user has already killed this node, which is allowed
+        }
+    }
+
+    private ExitCode run(LocalRedis plan, Output output) throws InterruptedException {
+        output.progress("Starting servers ...");
+        try (LocalDeployment deployment = start(plan, output)) {
+            if (kind == UpKind.CLUSTER) {
+                awaitReplicas(deployment);
+            }
+            UpFacts facts = UpFacts.of(deployment, tls);
+            if (json) {
+                output.json(facts);
+            } else {
+                facts.print(output);
+            }
+            output.progress("Ctrl-C stops the servers" + (dir == null ? " and removes their files." : "."));
+            Thread.sleep(Long.MAX_VALUE);
+        }
+        return ExitCode.OK;
+    }
+}

@@ -1,0 +1,137 @@
+package dev.lockstep.cli.drill;
+
+import dev.lockstep.cli.shared.Output;
+import dev.lockstep.local.LocalRedis;
+import java.io.IOException;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.util.Locale;
+import java.util.stream.IntStream;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.TypeConversionException;
+
+/** The kinds of deployments that {@code up} starts. */
+enum UpKind {
+    STANDALONE,
+    SENTINEL,
+    CLUSTER;
+
+    static final int USUAL_PORT = 6379;
+    static final int USUAL_SENTINEL_PORT = 26379;
+    private static final int LAST_PORT = 65_535;
+    static final int USUAL_CLUSTER_PORT = 7000;
+    private static final int USUAL_SENTINELS = 3;
+    private static final int USUAL_SHARDS = 3;
+    private static final int USUAL_REPLICAS_OF_A_SHARD = 1;
+
+    /** The numbers of servers to start; null means the default. */
+    record Size(
+            @Nullable Integer shards,
+            @Nullable Integer replicas,
+            @Nullable Integer sentinels) {}
+
+    /** Plans the deployment. It uses the default ports if all of them are free. */
+    LocalRedis plan(Size size, @Nullable Integer port, Output output) {
+        refuseWhatDoesNotGoWithIt(size);
+        LocalRedis plan = switch (this) {
+            case STANDALONE -> LocalRedis.standalone();
+            case SENTINEL -> LocalRedis.sentinel();
+            // CLUSTER SLOTS lists a replica once it has an offset. Without writes, only a ping gives it one.
+            case CLUSTER -> LocalRedis.cluster().config("repl-ping-replica-period", "1");
+        };
+        if (size.replicas() != null) {
+            plan.replicas(size.replicas());
+        }
+        if (size.shards() != null) {
+            plan.shards(size.shards());
+        }
+        if (size.sentinels() != null) {
+            plan.sentinels(size.sentinels()).quorum(size.sentinels() / 2 + 1);
+        }
+        int ports = ports(size);
+        if (port != null) {
+            if (port > LAST_PORT - ports + 1) {
+                throw new IllegalArgumentException(
+                        "--port must be at most " + (LAST_PORT - ports + 1) + " for " + ports + " ports; got " + port);
+            }
+            plan.port(port);
+        } else if (usualPortsAreFree(size)) {
+            plan.port(usualPort());
+        } else {
+            takeFreePorts(plan, size, output);
+        }
+        return plan;
+    }
+
+    boolean usualPortsAreFree(Size size) {
+        int usual = usualPort();
+        return IntStream.range(usual, usual + ports(size)).allMatch(UpKind::isFree);
+    }
+
+    void takeFreePorts(LocalRedis plan, Size size, Output output) {
+        int usual = usualPort();
+        int ports = ports(size);
+        String which =
+                ports == 1 ? "Port " + usual + " is" : "Of ports " + usual + " to " + (usual + ports - 1) + " one is";
+        output.progress(which + " in use; taking free ports instead.");
+        plan.port(0);
+    }
+
+    private void refuseWhatDoesNotGoWithIt(Size size) {
+        String name = name().toLowerCase(Locale.ROOT);
+        if (size.sentinels() != null && this != SENTINEL) {
+            throw new IllegalArgumentException("--sentinels does not go with " + name + "; use: up sentinel");
+        }
+        if (size.sentinels() != null && size.sentinels() < 1) {
+            throw new IllegalArgumentException("--sentinels must be at least 1; got " + size.sentinels());
+        }
+        if (size.shards() != null && this != CLUSTER) {
+            throw new IllegalArgumentException("--shards does not go with " + name + "; use: up cluster");
+        }
+    }
+
+    private int usualPort() {
+        return switch (this) {
+            case STANDALONE -> USUAL_PORT;
+            case SENTINEL -> USUAL_SENTINEL_PORT;
+            case CLUSTER -> USUAL_CLUSTER_PORT;
+        };
+    }
+
+    /** How many consecutive ports the deployment needs. */
+    private int ports(Size size) {
+        return switch (this) {
+            case STANDALONE -> 1;
+            case SENTINEL -> orUsual(size.sentinels(), USUAL_SENTINELS);
+            case CLUSTER ->
+                orUsual(size.shards(), USUAL_SHARDS) * (1 + orUsual(size.replicas(), USUAL_REPLICAS_OF_A_SHARD));
+        };
+    }
+
+    private static int orUsual(@Nullable Integer said, int usual) {
+        return said == null ? usual : said;
+    }
+
+    static boolean isFree(int port) {
+        try (ServerSocket socket = new ServerSocket(port, 1, InetAddress.getByAddress(new byte[] {127, 0, 0, 1}))) {
+            return socket.isBound();
+        } catch (IOException e) {
+            return false;
+        }
+    }
+
+    static final class Converter implements ITypeConverter<UpKind> {
+        @Override
+        public UpKind convert(String text) {
+            return switch (text) {
+                case "standalone" -> STANDALONE;
+                case "sentinel" -> SENTINEL;
+                case "cluster" -> CLUSTER;
+                default ->
+                    throw new TypeConversionException(
+                            "'" + text + "' cannot be started; expected standalone, sentinel or cluster");
+            };
+        }
+    }
+}

@@ -1,0 +1,97 @@
+package dev.lockstep.cli.operate;
+
+import dev.lockstep.cli.shared.Durations;
+import dev.lockstep.cli.shared.Spelling;
+import dev.lockstep.cli.shared.TypedTime;
+import dev.lockstep.doctor.Acceptance;
+import dev.lockstep.doctor.BackupReport;
+import dev.lockstep.doctor.Doctor;
+import dev.lockstep.watch.Watch;
+import java.time.DateTimeException;
+import java.time.Instant;
+import java.time.LocalDate;
+import java.time.ZoneOffset;
+import java.time.temporal.ChronoUnit;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Stream;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.TypeConversionException;
+
+/** The option that accepts findings. */
+final class AcceptOption {
+
+    private static final String EXAMPLE =
+            "such as shop=empty-restart, or 'replica-down at 10.0.0.3:6379 until 2027-01-15'";
+
+    private static final Pattern FORM =
+            Pattern.compile("(?is)(?:(.+?)\\s*=\\s*)?([a-z_-]+)(?:\\s+at\\s+(.+?))?(?:\\s+(until|for)\\s+(.+))?");
+
+    @Option(
+            names = "--accept",
+            paramLabel = "[NAME=]CODE",
+            description =
+                    "A finding that you live with: it is shown as accepted, and counts for nothing. 'at SERVER' and 'until DATE' may"
+                            + " follow the code. May be repeated.",
+            order = 20)
+    private List<String> texts = new ArrayList<>();
+
+    /** @throws IllegalArgumentException if one has another form, or an unknown code */
+    List<Acceptance> read() {
+        return texts.stream().map(text -> parse(text, Instant.now())).toList();
+    }
+
+    /** @param names of all that is examined */
+    AcceptedFindings sorter(List<String> names) {
+        List<Acceptance> all = read();
+        all.forEach(each -> each.requireAmong(names));
+        return new AcceptedFindings(all, Instant.now());
+    }
+
+    static Acceptance parse(String text, Instant now) {
+        Matcher parts = FORM.matcher(text.strip());
+        if (!parts.matches()) { // the text may be a URI with its password
+            throw new IllegalArgumentException(
+                    "--accept has another form than [NAME=]CODE [at SERVER] [until DATE], " + EXAMPLE);
+        }
+        String code = code(parts.group(2).toLowerCase(Locale.ROOT).replace('_', '-'));
+        try {
+            if ("for".equalsIgnoreCase(parts.group(4))) {
+                Instant end = now.plus(new Durations().convert(parts.group(5))).truncatedTo(ChronoUnit.SECONDS);
+                throw new IllegalArgumentException("--accept " + code
+                        + " has 'for', which would begin anew at each start. Write 'until " + end + "'");
+            }
+            return new Acceptance(
+                    parts.group(1), code, parts.group(3), parts.group(5) == null ? null : end(parts.group(5), now));
+        } catch (TypeConversionException | DateTimeException e) {
+            throw new IllegalArgumentException(
+                    "--accept " + code
+                            + " has no valid end. Expected one such as 'until 2027-01-15' or 'until 2027-01-15T18:00Z'",
+                    e);
+        }
+    }
+
+    /** A day without a time lasts to its end, in UTC. */
+    private static Instant end(String text, Instant now) {
+        return text.matches("\\d{4}-\\d\\d-\\d\\d")
+                ? LocalDate.parse(text).plusDays(1).atStartOfDay(ZoneOffset.UTC).toInstant()
+                : TypedTime.parse(text, now);
+    }
+
+    private static String code(String typed) {
+        List<String> known = Stream.of(Doctor.codes(), BackupReport.CODES, Watch.codes())
+                .flatMap(List::stream)
+                .toList();
+        if (!known.contains(typed)) {
+            List<String> near = Spelling.nearest(typed, known);
+            throw new IllegalArgumentException("--accept has the unknown code " + typed + ". "
+                    + (near.isEmpty()
+                            ? "Expected the code of a finding, " + EXAMPLE
+                            : "Did you mean " + String.join(" or ", near) + "?"));
+        }
+        return typed;
+    }
+}

@@ -1,0 +1,70 @@
+package dev.lockstep.cli.operate;
+
+import dev.lockstep.doctor.Acceptance;
+import dev.lockstep.doctor.BackupReport;
+import dev.lockstep.doctor.Finding;
+import dev.lockstep.doctor.Report;
+import dev.lockstep.topology.ShellText;
+import java.time.Instant;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.stream.Stream;
+import org.jline.utils.AttributedString;
+import org.jspecify.annotations.Nullable;
+
+/** Takes the accepted findings out of the doctor's reports, and collects them. */
+final class AcceptedFindings {
+
+    /** @param name of the deployment or the backup */
+    record Entry(String name, Finding finding, @Nullable Instant until) {}
+
+    private final List<Acceptance> acceptances;
+    private final Instant now;
+    private final List<Entry> all = new ArrayList<>();
+
+    AcceptedFindings(List<Acceptance> acceptances, Instant now) {
+        this.acceptances = acceptances;
+        this.now = now;
+    }
+
+    Report without(String name, Report report) {
+        return new Report(
+                report.deployment(),
+                report.servers(),
+                others(name, report.findings()),
+                report.notChecked(),
+                report.unkeptPromises());
+    }
+
+    BackupReport without(String name, BackupReport report) {
+        return report.withFindings(others(name, report.findings()));
+    }
+
+    private List<Finding> others(String name, List<Finding> findings) {
+        List<Finding> others = new ArrayList<>();
+        for (Finding finding : findings) {
+            Acceptance.of(acceptances, name, finding, now)
+                    .ifPresentOrElse(
+                            each -> all.add(new Entry(name, finding, each.until())), () -> others.add(finding));
+        }
+        return others;
+    }
+
+    List<Entry> all() {
+        return List.copyOf(all);
+    }
+
+    /** One line for each; none if nothing was accepted. */
+    List<AttributedString> lines() {
+        Stream<String> entries = all.stream()
+                .map(each -> "  "
+                        + ShellText.remark(each.name + ": " + each.finding.code() + " at " + each.finding.where()
+                                + (each.until == null ? "" : ", until " + each.until) + ": "
+                                + each.finding.seen().replace('\n', ' ')));
+        return all.isEmpty()
+                ? List.of()
+                : Stream.concat(Stream.of("Accepted:"), entries)
+                        .map(AttributedString::new)
+                        .toList();
+    }
+}

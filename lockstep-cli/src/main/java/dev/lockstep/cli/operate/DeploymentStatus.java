@@ -1,0 +1,301 @@
+package dev.lockstep.cli.operate;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+import dev.lockstep.doctor.BackupReport;
+import dev.lockstep.doctor.Finding;
+import dev.lockstep.doctor.HiddenReplica;
+import dev.lockstep.doctor.NotChecked;
+import dev.lockstep.doctor.Severity;
+import dev.lockstep.doctor.Snapshot;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Position;
+import dev.lockstep.topology.Promise;
+import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.Role;
+import dev.lockstep.topology.SentinelView;
+import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.SlotRange;
+import dev.lockstep.topology.Topology;
+import java.time.Instant;
+import java.time.temporal.ChronoUnit;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * The JSON of {@code status}. A key never changes its meaning within one {@code schemaVersion}, and null means unknown.
+ *
+ * @param uri the deployment, passwords masked
+ * @param kind standalone, sentinel or cluster
+ * @param topologyVersion grows with each change of structure; meaningful within one run
+ * @param coveredSlots how many of the 16384 slots some shard owns
+ * @param uncoveredSlots the others, as ranges such as 0-5460, or 7 alone
+ * @param health ok, warn or error: the worst of the findings
+ * @param findings what is wrong, errors first
+ * @param notChecked what {@code health} says nothing about
+ * @param unkeptPromises the client's promises that do not hold there, each with the reason
+ * @param backup null, and no key of the JSON, unless the user has named one
+ */
+record DeploymentStatus(
+        int schemaVersion,
+        Instant observedAt,
+        String uri,
+        String kind,
+        long topologyVersion,
+        int coveredSlots,
+        List<String> uncoveredSlots,
+        List<ShardStatus> shards,
+        List<SentinelStatus> sentinels,
+        String health,
+        List<FindingStatus> findings,
+        List<NotChecked> notChecked,
+        Map<Promise, String> unkeptPromises,
+        @JsonInclude(JsonInclude.Include.NON_NULL) @Nullable BackupReport backup) {
+
+    static final int SLOTS = SlotRange.ALL.size();
+
+    /**
+     * One shard.
+     *
+     * @param slots the slots that it owns, as ordered ranges such as 0-5460, or 7 alone
+     * @param slotCount the number of those slots
+     * @param epoch the epoch in which its primary claims the slots; for a Sentinel group, the sentinels' epoch
+     */
+    record ShardStatus(
+            String name,
+            List<String> slots,
+            int slotCount,
+            long epoch,
+            @Nullable NodeStatus primary,
+            List<NodeStatus> replicas) {}
+
+    /**
+     * One data node as it was last observed.
+     *
+     * @param link a replica's link to its primary: up, down or syncing (a full copy is running)
+     * @param lagBytes how much of its primary's stream a replica lacks; null if their histories differ
+     * @param lagSeconds the time since a replica's last acknowledgement to its primary
+     * @param hidden whether it is known only by an address that cannot be reached, and nothing says that it is down
+     */
+    record NodeStatus(
+            String address,
+            @Nullable String role,
+            boolean reachable,
+            @Nullable String problem,
+            @Nullable String version,
+            @Nullable String runId,
+            @Nullable String history,
+            @Nullable Long offsetBytes,
+            @Nullable String link,
+            @Nullable Long linkDownSeconds,
+            @Nullable Long lagBytes,
+            @Nullable Long lagSeconds,
+            boolean hidden) {}
+
+    /** One sentinel and what it reports. */
+    record SentinelStatus(
+            String address,
+            boolean reachable,
+            @Nullable String problem,
+            @Nullable String primary,
+            @Nullable Long configEpoch,
+            String flags,
+            int replicas,
+            int otherSentinels) {}
+
+    /**
+     * One thing that is wrong.
+     *
+     * @param severity warn or error
+     * @param kind a stable code, such as no-primary; docs/operate.md lists them
+     * @param shard the affected shard; null for none or several
+     * @param server the affected server; null for none or several
+     * @param text a description that makes sense without the other fields
+     */
+    record FindingStatus(
+            String severity,
+            String kind,
+            @Nullable String shard,
+            @Nullable String server,
+            String text) {
+
+        boolean isError() {
+            return severity.equals(word(Severity.ERROR));
+        }
+    }
+
+    /** @param deployment as it has turned out: the address of a single server may lead to a cluster */
+    static DeploymentStatus of(String uri, Deployment deployment, Snapshot snapshot, @Nullable BackupReport backup) {
+        List<Finding> findings = findings(snapshot, backup);
+        Topology topology = snapshot.topology();
+        List<SlotRange> uncovered = topology.uncovered();
+        return new DeploymentStatus(
+                1,
+                snapshot.at().truncatedTo(ChronoUnit.MILLIS),
+                uri,
+                deployment.mode().name().toLowerCase(Locale.ROOT),
+                topology.version(),
+                SLOTS - count(uncovered),
+                texts(uncovered),
+                topology.shards().stream()
+                        .map(shard -> shard(deployment, shard))
+                        .toList(),
+                snapshot.sentinels().stream().map(DeploymentStatus::sentinel).toList(),
+                findings.isEmpty() ? "ok" : word(findings.get(0).severity()),
+                findings.stream().map(DeploymentStatus::finding).toList(),
+                snapshot.notChecked(),
+                topology.unkeptPromises(),
+                backup);
+    }
+
+    /** The worst first, since those of a backup are warnings. */
+    static List<Finding> findings(Snapshot snapshot, @Nullable BackupReport backup) {
+        return backup == null
+                ? snapshot.findings()
+                : Stream.concat(snapshot.findings().stream(), backup.findings().stream())
+                        .toList();
+    }
+
+    private static FindingStatus finding(Finding finding) {
+        return new FindingStatus(
+                word(finding.severity()), finding.code(), finding.shard(), finding.server(), finding.seen());
+    }
+
+    private static String word(Severity severity) {
+        return severity.name().toLowerCase(Locale.ROOT);
+    }
+
+    boolean isCluster() {
+        return kind.equals("cluster");
+    }
+
+    /** Whether any server has answered. */
+    boolean isAnswered() {
+        return sentinels.stream().anyMatch(SentinelStatus::reachable)
+                || shards.stream()
+                        .anyMatch(shard ->
+                                (shard.primary() != null && shard.primary().reachable())
+                                        || shard.replicas().stream().anyMatch(NodeStatus::reachable));
+    }
+
+    private static int count(List<SlotRange> slots) {
+        return slots.stream().mapToInt(SlotRange::size).sum();
+    }
+
+    private static List<String> texts(List<SlotRange> slots) {
+        return slots.stream().map(SlotRange::brief).toList();
+    }
+
+    private static ShardStatus shard(Deployment deployment, Shard shard) {
+        Node primary = shard.primary();
+        return new ShardStatus(
+                shard.name(),
+                texts(shard.slots()),
+                count(shard.slots()),
+                shard.epoch(),
+                primary == null ? null : node(primary, null, false),
+                shard.replicas().stream()
+                        .map(replica -> replica(deployment, shard, replica))
+                        .toList());
+    }
+
+    private static NodeStatus replica(Deployment deployment, Shard shard, Node node) {
+        Node primary = shard.primary();
+        return HiddenReplica.of(deployment, shard, node)
+                .map(hidden -> new NodeStatus(
+                        node.address().toString(),
+                        null,
+                        false,
+                        hidden.explanation(),
+                        null,
+                        null,
+                        null,
+                        null,
+                        null,
+                        null,
+                        hidden.lagBytes(),
+                        hidden.listed() == null ? null : hidden.listed().lagSeconds(),
+                        true))
+                .orElseGet(() -> node(
+                        node,
+                        primary,
+                        deployment.mode() != Deployment.Mode.STANDALONE && isOnlyUnreached(shard, node)));
+    }
+
+    /** In a Sentinel group or a cluster such a replica has a finding, since clients must reach it. Still it is not down. */
+    private static boolean isOnlyUnreached(Shard shard, Node node) {
+        return !node.reachable() && node.isAsked() && node.info() == null && shard.hasInStep(node);
+    }
+
+    private static NodeStatus node(Node node, @Nullable Node primary, boolean hidden) {
+        ReplicationInfo info = node.info();
+        if (info == null) {
+            return new NodeStatus(
+                    node.address().toString(),
+                    null,
+                    node.reachable(),
+                    node.problem(),
+                    node.version(),
+                    node.runId(),
+                    null,
+                    null,
+                    null,
+                    null,
+                    null,
+                    primary == null ? null : lagSeconds(node.address(), primary.info()),
+                    hidden);
+        }
+        boolean replica = info.role() == Role.REPLICA;
+        return new NodeStatus(
+                node.address().toString(),
+                info.role().name().toLowerCase(Locale.ROOT),
+                node.reachable(),
+                node.problem(),
+                node.version(),
+                node.runId(),
+                info.position().history(),
+                info.position().offset(),
+                replica ? link(info) : null,
+                replica && info.linkDownSeconds() >= 0 ? info.linkDownSeconds() : null,
+                primary == null ? null : lagBytes(info.position(), primary.position()),
+                primary == null ? null : lagSeconds(node.address(), primary.info()),
+                hidden);
+    }
+
+    private static String link(ReplicationInfo info) {
+        return info.linkUp() ? "up" : info.syncInProgress() ? "syncing" : "down";
+    }
+
+    /** The two servers were asked at different moments, so a replica may seem to be ahead. That counts as no lag. */
+    private static @Nullable Long lagBytes(Position replica, @Nullable Position primary) {
+        return primary == null || !replica.history().equals(primary.history())
+                ? null
+                : Math.max(0, primary.offset() - replica.offset());
+    }
+
+    private static @Nullable Long lagSeconds(NodeAddress replica, @Nullable ReplicationInfo primary) {
+        return primary == null
+                ? null
+                : primary.replicas().stream()
+                        .filter(attached -> attached.address().equals(replica) && attached.lagSeconds() >= 0)
+                        .map(ReplicationInfo.AttachedReplica::lagSeconds)
+                        .findFirst()
+                        .orElse(null);
+    }
+
+    private static SentinelStatus sentinel(SentinelView view) {
+        return new SentinelStatus(
+                view.address().toString(),
+                view.reachable(),
+                view.problem(),
+                view.primary() == null ? null : view.primary().toString(),
+                view.configEpoch() < 0 ? null : view.configEpoch(),
+                view.flags(),
+                view.replicas(),
+                view.otherSentinels());
+    }
+}

@@ -1,0 +1,154 @@
+package dev.lockstep.cli.operate;
+
+import com.fasterxml.jackson.annotation.JsonInclude;
+import dev.lockstep.cli.shared.CommonOptions;
+import dev.lockstep.cli.shared.DeploymentConverter;
+import dev.lockstep.cli.shared.ExitCode;
+import dev.lockstep.cli.shared.Output;
+import dev.lockstep.cli.shared.StopSignal;
+import dev.lockstep.cli.shared.VersionProvider;
+import dev.lockstep.doctor.Acceptance;
+import dev.lockstep.doctor.BackupReport;
+import dev.lockstep.doctor.Doctor;
+import dev.lockstep.doctor.Report;
+import dev.lockstep.doctor.Severity;
+import dev.lockstep.topology.Deployment;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Objects;
+import java.util.concurrent.Callable;
+import java.util.stream.Stream;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code lockstep doctor}: finds in advance what would lose data or make a failover fail. */
+@Command(
+        name = "doctor",
+        versionProvider = VersionProvider.class,
+        sortOptions = false,
+        abbreviateSynopsis = true,
+        description = {
+            "Looks for what will lose data, serve old data, or keep a failover from succeeding.",
+            "It reads only, and takes a few seconds. Each finding says what was seen, why it matters,"
+                    + " and how to fix it."
+        },
+        footer = {
+            "",
+            "A user of the data nodes needs these permissions for all checks:",
+            "  " + Doctor.RIGHTS,
+            "The doctor lists a check as not checked if the user lacks its permission.",
+            "",
+            "Exit code 3: there is a finding as bad as --fail-on says. Exit code 4: no server of a deployment answers.",
+            "For the forms of a URI see: ${ROOT-COMMAND-NAME} status --help",
+            "",
+            "Examples:",
+            "  ${ROOT-COMMAND-NAME} doctor 'redis-sentinel://127.0.0.1:26379#mymaster'",
+            "  ${ROOT-COMMAND-NAME} doctor --fail-on warn redis-cluster://127.0.0.1:7000"
+        })
+public final class DoctorCommand implements Callable<Integer> {
+
+    @Parameters(
+            paramLabel = "[NAME=]URI",
+            arity = "1..*",
+            description = "The deployments, best in quotes.",
+            converter = Patient.Converter.class)
+    @SuppressWarnings("NullAway.Init") // picocli sets it
+    private List<Patient> deployments;
+
+    @Option(
+            names = "--fail-on",
+            paramLabel = "LEVEL",
+            description = "End with exit code 3 if a finding has at least this severity: note, warn or error. Default:"
+                    + " error.",
+            order = 1)
+    private Severity failOn = Severity.ERROR;
+
+    @Option(names = "--json", description = "Print one JSON object.", order = 2)
+    private boolean json;
+
+    @Option(
+            names = "--backup",
+            paramLabel = "FOLDER",
+            description =
+                    "Also show the last sound moment of this backup, and warn if it is old or there is none. May be repeated.",
+            order = 5)
+    private List<Path> folders = new ArrayList<>();
+
+    @Mixin
+    private final BackupAge backupAge = new BackupAge();
+
+    @Mixin
+    private final AcceptOption accept = new AcceptOption();
+
+    @Mixin
+    private final CommonOptions common = new CommonOptions();
+
+    @Override
+    public Integer call() throws Exception {
+        Output output = common.output();
+        AcceptedFindings accepted;
+        try {
+            List<String> names = Stream.concat(
+                            deployments.stream().map(Patient::name),
+                            folders.stream().map(Path::toString))
+                    .toList();
+            accepted = accept.sorter(names);
+        } catch (IllegalArgumentException e) {
+            throw common.misuse(e);
+        }
+        return StopSignal.stops(ExitCode.INTERRUPTED, () -> run(output, accepted));
+    }
+
+    private ExitCode run(Output output, AcceptedFindings accepted) {
+        List<Report> reports = new ArrayList<>();
+        for (Patient patient : deployments) {
+            Report report = accepted.without(patient.name, Doctor.examine(patient.deployment));
+            reports.add(report);
+            if (!json) {
+                output.lines(DoctorText.lines(report));
+            }
+        }
+        List<BackupReport> backups = folders.stream()
+                .map(folder -> accepted.without(folder.toString(), backupAge.examine(folder)))
+                .toList();
+        if (json) {
+            output.json(new Facts(1, reports, backups, accepted.all()));
+        } else {
+            backups.forEach(backup -> output.lines(DoctorText.lines(backup)));
+            output.lines(accepted.lines());
+        }
+        if (reports.stream().anyMatch(report -> report.servers() == 0)) {
+            return ExitCode.CANNOT_CONNECT;
+        }
+        return Stream.concat(
+                                reports.stream().map(Report::findings),
+                                backups.stream().map(BackupReport::findings))
+                        .anyMatch(failOn::isReached)
+                ? ExitCode.FINDINGS
+                : ExitCode.OK;
+    }
+
+    private record Facts(
+            int schemaVersion,
+            List<Report> deployments,
+            @JsonInclude(JsonInclude.Include.NON_EMPTY) List<BackupReport> backups,
+            @JsonInclude(JsonInclude.Include.NON_EMPTY) List<AcceptedFindings.Entry> accepted) {}
+
+    /** A deployment, and the name by which --accept knows it. */
+    private record Patient(String name, Deployment deployment) {
+
+        static final class Converter implements ITypeConverter<Patient> {
+
+            @Override
+            public Patient convert(String text) {
+                Named named = Named.uri(text);
+                Deployment deployment = new DeploymentConverter().convert(named.value());
+                return new Patient(Objects.requireNonNullElse(named.name(), Acceptance.nameOf(deployment)), deployment);
+            }
+        }
+    }
+}

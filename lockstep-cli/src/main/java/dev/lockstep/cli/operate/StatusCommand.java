@@ -1,0 +1,178 @@
+package dev.lockstep.cli.operate;
+
+import dev.lockstep.cli.shared.CommonOptions;
+import dev.lockstep.cli.shared.DeploymentConverter;
+import dev.lockstep.cli.shared.Durations;
+import dev.lockstep.cli.shared.ExitCode;
+import dev.lockstep.cli.shared.Output;
+import dev.lockstep.cli.shared.Screen;
+import dev.lockstep.cli.shared.StopSignal;
+import dev.lockstep.cli.shared.VersionProvider;
+import dev.lockstep.doctor.Observation;
+import dev.lockstep.doctor.Severity;
+import dev.lockstep.doctor.Snapshot;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.TopologyException;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.concurrent.Callable;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code lockstep status}: shows the primaries, their slots, and the lag of each replica. */
+@Command(
+        name = "status",
+        versionProvider = VersionProvider.class,
+        sortOptions = false,
+        abbreviateSynopsis = true,
+        description = {
+            "Shows the primaries, how far behind each replica is, what the sentinels say, and what is wrong.",
+            "For a Redis Cluster it also shows which slots each primary has."
+        },
+        footer = {
+            "",
+            "The URI of a deployment is one of these:",
+            "  redis://host:6379",
+            "  redis-sentinel://host:26379,host:26379#mymaster",
+            "  redis-cluster://host:7000,host:7001",
+            "For TLS write rediss instead of redis. If only the sentinels or only the data nodes use"
+                    + " TLS, add sentinelTls=yes or sentinelTls=no as below. You can also write valkey instead of"
+                    + " redis.",
+            "",
+            "If the servers name each other by addresses that you cannot reach, translate these, with a comma before"
+                    + " each further pair:",
+            "  redis-cluster://host:7000?addressTranslation=10.0.0.5:6379=localhost:7001",
+            "",
+            "Other users can see a password in the URI in the process list. Set REDISCLI_AUTH (for sentinels"
+                    + " REDIS_SENTINEL_PASSWORD) instead, or name a file that has it:",
+            "  redis-sentinel://host?passwordFile=FILE&sentinelPasswordFile=FILE#mymaster",
+            "",
+            "Examples:",
+            "  ${ROOT-COMMAND-NAME} status --watch 'redis-sentinel://127.0.0.1:26379#mymaster'",
+            "  ${ROOT-COMMAND-NAME} status --json --fail-on error redis://127.0.0.1:6379"
+        })
+public final class StatusCommand implements Callable<Integer> {
+
+    @Parameters(
+            paramLabel = "URI",
+            description = "The deployment, best in quotes.",
+            converter = DeploymentConverter.class)
+    @SuppressWarnings("NullAway.Init") // picocli sets it
+    private Deployment deployment;
+
+    @Option(
+            names = {"-w", "--watch"},
+            arity = "0..1",
+            paramLabel = "TIME",
+            description = "Repeat until Ctrl-C, every second or at the given interval, such as 500ms.",
+            parameterConsumer = Durations.IfOneFollows.class,
+            order = 1)
+    private @Nullable Duration watch;
+
+    @Option(names = "--json", description = "Print one JSON object. With --watch, print one per line.", order = 2)
+    private boolean json;
+
+    @Option(
+            names = "--fail-on",
+            paramLabel = "LEVEL",
+            description = "For monitoring: end with exit code 3 if something is wrong. With error, only if"
+                    + " calls fail or no failover is possible; with warn also for smaller faults, such as"
+                    + " a dead replica.",
+            order = 3)
+    private @Nullable Severity failOn;
+
+    @Option(
+            names = "--backup",
+            paramLabel = "FOLDER",
+            description = "Also show the last sound moment of this backup, and warn if it is old or there is none.",
+            order = 5)
+    private @Nullable Path backup;
+
+    @Mixin
+    private final BackupAge backupAge = new BackupAge();
+
+    @Mixin
+    private final CommonOptions common = new CommonOptions();
+
+    @Override
+    public Integer call() throws Exception {
+        Output output = common.output();
+        if (watch != null && failOn != null) {
+            throw common.misuse(new IllegalArgumentException(
+                    "--fail-on does not go with --watch, which has no end; leave out one of them"));
+        }
+        return StopSignal.stops(watch == null ? ExitCode.INTERRUPTED : ExitCode.OK, () -> run(output));
+    }
+
+    private ExitCode run(Output output) throws InterruptedException {
+        try (Observation observation = new Observation(deployment)) {
+            try {
+                observation.awaitPrimary();
+            } catch (TopologyException e) {
+                if (Thread.currentThread().isInterrupted()) {
+                    throw e;
+                }
+                if (watch == null || e.kind() != TopologyException.Kind.NO_PRIMARY) {
+                    return withoutPrimary(observation, e, output);
+                }
+                // With --watch, keep going: the user may have started the command during a failover.
+            }
+            return watch == null ? once(observation, output) : watch(observation, watch, output);
+        }
+    }
+
+    private ExitCode once(Observation observation, Output output) {
+        Snapshot snapshot = observation.settledSnapshot();
+        DeploymentStatus status = of(observation, snapshot);
+        show(status, output::lines, output);
+        if (failOn != null) {
+            return failOn.isReached(DeploymentStatus.findings(snapshot, status.backup()))
+                    ? ExitCode.FINDINGS
+                    : ExitCode.OK;
+        }
+        boolean onlyProxyAnswers = snapshot.findings().stream()
+                .anyMatch(finding -> finding.code().equals("no-primary") && finding.shard() == null);
+        return onlyProxyAnswers ? ExitCode.CANNOT_CONNECT : ExitCode.OK;
+    }
+
+    private DeploymentStatus of(Observation observation, Snapshot snapshot) {
+        return DeploymentStatus.of(
+                deployment.toString(),
+                observation.watcher().deployment(),
+                snapshot,
+                backup == null ? null : backupAge.examine(backup));
+    }
+
+    private ExitCode watch(Observation observation, Duration interval, Output output) throws InterruptedException {
+        try (Screen screen = Screen.on(output, !json)) {
+            while (output.isRead()) {
+                show(of(observation, observation.snapshot()), screen, output);
+                Thread.sleep(interval.toMillis());
+            }
+            return ExitCode.OK;
+        }
+    }
+
+    /** Without a primary, still shows the remaining nodes and what the sentinels report. */
+    private ExitCode withoutPrimary(Observation observation, TopologyException why, Output output) {
+        DeploymentStatus status = of(observation, observation.snapshot());
+        if (json || status.isAnswered() || backup != null) {
+            show(status, output::lines, output);
+        }
+        if (failOn != null && why.kind() == TopologyException.Kind.NO_PRIMARY) {
+            return ExitCode.FINDINGS;
+        }
+        throw why;
+    }
+
+    private void show(DeploymentStatus status, Screen screen, Output output) {
+        if (json) {
+            output.json(status);
+        } else {
+            screen.show(StatusText.lines(status));
+        }
+    }
+}

@@ -1,0 +1,155 @@
+package dev.lockstep.cli.operate;
+
+import static org.jline.utils.AttributedStyle.BOLD;
+import static org.jline.utils.AttributedStyle.DEFAULT;
+import static org.jline.utils.AttributedStyle.GREEN;
+import static org.jline.utils.AttributedStyle.RED;
+import static org.jline.utils.AttributedStyle.YELLOW;
+
+import dev.lockstep.cli.operate.DeploymentStatus.FindingStatus;
+import dev.lockstep.cli.operate.DeploymentStatus.NodeStatus;
+import dev.lockstep.cli.operate.DeploymentStatus.SentinelStatus;
+import dev.lockstep.cli.operate.DeploymentStatus.ShardStatus;
+import dev.lockstep.cli.shared.Sizes;
+import dev.lockstep.cli.shared.Table;
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.ShellText;
+import java.util.ArrayList;
+import java.util.Iterator;
+import java.util.List;
+import java.util.Locale;
+import org.jline.utils.AttributedString;
+import org.jspecify.annotations.Nullable;
+
+/** What {@code status} shows, as lines for people. Colour only repeats what a word says. */
+final class StatusText {
+    /* The tables fit into 80 columns unless an address is long. To keep them narrow, problems are printed above them. */
+
+    private static final String UNKNOWN = "-";
+
+    private StatusText() {}
+
+    static List<AttributedString> lines(DeploymentStatus status) {
+        List<AttributedString> lines = new ArrayList<>();
+        lines.add(new AttributedString(ShellText.inert(status.uri()) + "  at " + status.observedAt()));
+        if (status.isCluster()) {
+            lines.add(new AttributedString(number((long) status.coveredSlots(), "") + " of "
+                    + number((long) DeploymentStatus.SLOTS, "") + " slots are covered"));
+        }
+        if (status.backup() != null) {
+            lines.add(new AttributedString(ShellText.inert(status.backup().summary())));
+        }
+        status.findings().forEach(finding -> lines.add(text(finding)));
+        if (!status.findings().isEmpty()) {
+            lines.add(new AttributedString("What to do about it: see lockstep doctor"));
+        }
+        lines.add(AttributedString.EMPTY);
+        shards(status, lines);
+        if (!status.sentinels().isEmpty()) {
+            lines.add(AttributedString.EMPTY);
+            lines.addAll(sentinels(status.sentinels()).lines());
+        }
+        lines.addAll(DoctorText.limits(status.notChecked(), status.unkeptPromises()));
+        return lines;
+    }
+
+    private static AttributedString text(FindingStatus finding) {
+        String text = ShellText.inert(finding.text());
+        return finding.isError()
+                ? Table.styled("ERROR: " + text, DEFAULT.foreground(RED))
+                : Table.styled("WARNING: " + text, DEFAULT.foreground(YELLOW));
+    }
+
+    /** Uses one table, so that the columns of all shards line up. In a cluster, each shard also gets a heading. */
+    private static void shards(DeploymentStatus status, List<AttributedString> lines) {
+        boolean cluster = status.isCluster();
+        String title = cluster ? "SHARD" : status.shards().get(0).name();
+        Table table = new Table(title, "ADDRESS", "STATE", ">LAG", ">ACKED", "LINK", "SERVER");
+        status.shards().forEach(shard -> nodes(shard, table));
+        Iterator<AttributedString> rows = table.lines().iterator();
+        lines.add(rows.next());
+        for (ShardStatus shard : status.shards()) {
+            if (cluster) {
+                lines.add(owner(shard));
+            }
+            for (int i = 0; i <= shard.replicas().size(); i++) {
+                lines.add(rows.next());
+            }
+        }
+    }
+
+    private static AttributedString owner(ShardStatus shard) {
+        String slots = shard.slots().isEmpty()
+                ? "no slots"
+                : "slots " + String.join(" ", shard.slots()) + " (" + number((long) shard.slotCount(), "") + ")";
+        return Table.styled(shard.name() + "  " + slots + ", epoch " + shard.epoch(), BOLD);
+    }
+
+    /** Adds one row for the shard's primary, and one for each replica. */
+    private static void nodes(ShardStatus shard, Table table) {
+        if (shard.primary() == null) {
+            table.row(Table.styled("no primary", DEFAULT.foreground(RED)), "", "", "", "", "", "");
+        } else {
+            table.row(node("primary", shard.primary()));
+        }
+        shard.replicas().forEach(replica -> table.row(node("replica", replica)));
+    }
+
+    private static List<CharSequence> node(String place, NodeStatus node) {
+        boolean primary = place.equals("primary");
+        return List.of(
+                Table.styled(place, primary ? BOLD : DEFAULT),
+                node.address(),
+                state(place, node),
+                primary ? "" : node.lagBytes() == null ? UNKNOWN : Sizes.text(node.lagBytes()),
+                primary ? "" : number(node.lagSeconds(), " s ago"),
+                link(node),
+                node.version() == null ? UNKNOWN : ShellText.inert(node.version()));
+    }
+
+    private static AttributedString state(String place, NodeStatus node) {
+        if (node.hidden()) {
+            return new AttributedString("hidden");
+        }
+        if (!node.reachable()) {
+            return away(node.problem());
+        }
+        return node.role() == null || place.equals(node.role())
+                ? Table.styled("up", DEFAULT.foreground(GREEN))
+                : Table.styled("says " + node.role(), DEFAULT.foreground(YELLOW));
+    }
+
+    private static AttributedString away(@Nullable String problem) {
+        return Node.NOT_ASKED.equals(problem)
+                ? Table.styled("?", DEFAULT.foreground(YELLOW))
+                : Table.styled("down", DEFAULT.foreground(RED));
+    }
+
+    private static AttributedString link(NodeStatus node) {
+        if (node.link() == null || !node.reachable()) {
+            return AttributedString.EMPTY;
+        }
+        String since = node.linkDownSeconds() == null ? "" : " " + node.linkDownSeconds() + " s";
+        return Table.styled(node.link() + since, node.link().equals("up") ? DEFAULT : DEFAULT.foreground(YELLOW));
+    }
+
+    private static Table sentinels(List<SentinelStatus> sentinels) {
+        Table table = new Table("SENTINEL", "STATE", "NAMES", ">EPOCH", ">REPLICAS", ">OTHERS", "FLAGS");
+        for (SentinelStatus sentinel : sentinels) {
+            boolean doubts = !sentinel.flags().equals("master");
+            table.row(
+                    sentinel.address(),
+                    sentinel.reachable() ? Table.styled("up", DEFAULT.foreground(GREEN)) : away(sentinel.problem()),
+                    sentinel.primary() == null ? UNKNOWN : sentinel.primary(),
+                    number(sentinel.configEpoch(), ""),
+                    String.valueOf(sentinel.replicas()),
+                    String.valueOf(sentinel.otherSentinels()),
+                    Table.styled(sentinel.flags(), doubts ? DEFAULT.foreground(YELLOW) : DEFAULT));
+        }
+        return table;
+    }
+
+    private static String number(@Nullable Long number, String unit) {
+        return number == null ? UNKNOWN : String.format(Locale.ROOT, "%,d", number) + unit;
+    }
+}

@@ -1,0 +1,58 @@
+package dev.lockstep.cli.operate;
+
+import dev.lockstep.cli.shared.Output;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.Switchover;
+import java.util.List;
+import java.util.Locale;
+
+/**
+ * The result of a switchover, as text and as JSON.
+ *
+ * @param writeGapMillis how long no server accepted writes
+ * @param formerHistory the replication id that ended
+ * @param cutOffsetBytes the offset at which the new primary's history begins; no acknowledged write comes after it
+ * @param history the replication id that began
+ * @param remarks what did not go as planned and does no harm to the data
+ */
+record SwitchoverFacts(
+        int schemaVersion,
+        String uri,
+        String shard,
+        String from,
+        String to,
+        long writeGapMillis,
+        String formerHistory,
+        long cutOffsetBytes,
+        String history,
+        List<String> remarks) {
+
+    static SwitchoverFacts of(Deployment deployment, Switchover done) {
+        return new SwitchoverFacts(
+                1,
+                deployment.toString(),
+                done.shard(),
+                done.from().toString(),
+                done.to().toString(),
+                done.writeGap().toMillis(),
+                done.cut().history(),
+                done.cut().offset(),
+                done.history(),
+                done.remarks());
+    }
+
+    void print(Output output) {
+        output.line(shard + ": the primary is " + to + ", before: " + from);
+        output.line("");
+        output.line("  writes were paused for  " + writeGapMillis + " ms");
+        output.line("  acknowledged and lost   0 writes: when " + to + " took over, it had applied all that");
+        output.line("                          " + from + " had acknowledged before the pause");
+        output.line(String.format(
+                Locale.ROOT,
+                "  history                 %.8s up to offset %,d, then %.8s",
+                formerHistory,
+                cutOffsetBytes,
+                history));
+        remarks.forEach(remark -> output.line("  note                    " + remark));
+    }
+}

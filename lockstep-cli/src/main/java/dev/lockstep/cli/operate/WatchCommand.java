@@ -1,0 +1,165 @@
+package dev.lockstep.cli.operate;
+
+import dev.lockstep.cli.shared.CommonOptions;
+import dev.lockstep.cli.shared.ConfigOption;
+import dev.lockstep.cli.shared.Durations;
+import dev.lockstep.cli.shared.ExitCode;
+import dev.lockstep.cli.shared.Log;
+import dev.lockstep.cli.shared.Output;
+import dev.lockstep.cli.shared.StopSignal;
+import dev.lockstep.cli.shared.TokenOption;
+import dev.lockstep.cli.shared.VersionProvider;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.TypedPath;
+import dev.lockstep.watch.Access;
+import dev.lockstep.watch.Watch;
+import dev.lockstep.watch.WatchSettings;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.Callable;
+import java.util.concurrent.CountDownLatch;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Command;
+import picocli.CommandLine.Mixin;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.Parameters;
+
+/** {@code lockstep watch}: follows deployments, copies and backups, and serves a page, metrics and alarms. */
+@Command(
+        name = "watch",
+        versionProvider = VersionProvider.class,
+        sortOptions = false,
+        abbreviateSynopsis = true,
+        description = {
+            "Follows deployments, running copies and backups until you press Ctrl-C, and serves a page, /metrics for Prometheus,"
+                    + " /healthz and JSON.",
+            "It changes no server."
+        },
+        footer = {
+            "",
+            "For the forms of a URI see: ${ROOT-COMMAND-NAME} status --help",
+            "",
+            "Examples:",
+            "  ${ROOT-COMMAND-NAME} watch 'redis-sentinel://127.0.0.1:26379#mymaster'",
+            "  ${ROOT-COMMAND-NAME} watch shop=redis-cluster://10.0.0.1:7000 --alarm-command ./page-me"
+        })
+public final class WatchCommand implements Callable<Integer> {
+
+    @Parameters(paramLabel = "[NAME=]URI", description = "The deployments, best in quotes.")
+    private List<String> deployments = new ArrayList<>();
+
+    @Option(
+            names = "--copy",
+            paramLabel = "[NAME=]URL",
+            description = "The address of a running sync --listen, such as http://127.0.0.1:9641. May be repeated.",
+            order = 1)
+    private List<String> copies = new ArrayList<>();
+
+    @Option(
+            names = "--copy-lag",
+            paramLabel = "TIME",
+            description = "From which lag on a copy counts as behind. Default: 10s.",
+            converter = Durations.class,
+            order = 2)
+    private @Nullable Duration copyLag;
+
+    @Option(
+            names = "--replica-lag",
+            paramLabel = "TIME",
+            description = "From which lag on a replica counts as lagging. Default: 10s.",
+            converter = Durations.class,
+            order = 3)
+    private @Nullable Duration replicaLag;
+
+    @Mixin
+    private final AcceptOption accepted = new AcceptOption();
+
+    @Option(
+            names = "--backup",
+            paramLabel = "[NAME=]FOLDER",
+            description = "The folder of a backup. May be repeated.",
+            order = 5)
+    private List<String> backups = new ArrayList<>();
+
+    @Mixin
+    private final BackupAge backupAge = new BackupAge();
+
+    @Option(
+            names = "--history",
+            paramLabel = "FOLDER",
+            description = "Folder for the history of the last seven days. Default: lockstep-history.",
+            order = 7)
+    private Path history = Path.of("lockstep-history");
+
+    @Mixin
+    private final AlarmOptions alarms = new AlarmOptions();
+
+    @Option(
+            names = "--listen",
+            paramLabel = "ADDRESS",
+            description = "A port on 127.0.0.1, or HOST:PORT. Default: 9640.",
+            order = 40)
+    private String listen = "9640";
+
+    @Mixin
+    private final TokenOption token = new TokenOption();
+
+    @Mixin
+    @SuppressWarnings("UnusedVariable") // picocli acts on it by itself
+    private final ConfigOption config = new ConfigOption();
+
+    @Mixin
+    private final CommonOptions common = new CommonOptions();
+
+    @Override
+    public Integer call() throws Exception {
+        Output output = common.output();
+        Log.asService();
+        WatchSettings settings;
+        try {
+            settings = alarms.isTest() ? alarms.addTo(new WatchSettings(Access.of("0", null), history)) : settings();
+        } catch (IllegalArgumentException e) {
+            throw common.misuse(e);
+        }
+        if (alarms.isTest()) {
+            return (Watch.testAlarm(settings, output::line) ? ExitCode.OK : ExitCode.FAILURE).code();
+        }
+        return StopSignal.stops(ExitCode.OK, () -> {
+            try (Watch watch = Watch.start(settings)) {
+                output.line("The page is at " + watch.uri());
+                new CountDownLatch(1).await();
+                return ExitCode.OK;
+            }
+        });
+    }
+
+    private WatchSettings settings() {
+        if (deployments.isEmpty() && copies.isEmpty() && backups.isEmpty()) {
+            throw new IllegalArgumentException("Nothing to watch. Name a deployment, such as redis://127.0.0.1:6379");
+        }
+        WatchSettings settings = alarms.addTo(new WatchSettings(token.access(listen), history));
+        for (String text : deployments) {
+            Named named = Named.uri(text);
+            settings.deployment(named.name(), Deployment.parse(named.value(), System.getenv()));
+        }
+        for (String text : copies) {
+            Named named = Named.uri(text);
+            settings.copy(named.name(), named.value());
+        }
+        for (String text : backups) {
+            Named named = Named.folder(text);
+            Path folder = TypedPath.of(named.value());
+            settings.backup(named.name(), folder, () -> backupAge.examine(folder));
+        }
+        accepted.read().forEach(settings::accept);
+        if (replicaLag != null) {
+            settings.replicaLag(replicaLag);
+        }
+        if (copyLag != null) {
+            settings.copyLag(copyLag);
+        }
+        return settings;
+    }
+}

@@ -1,0 +1,76 @@
+package dev.lockstep.cli.shared;
+
+import java.util.List;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.Spec;
+
+/** The options that every command has. {@code -h} means help, not the host as in redis-cli: the URI names the host. */
+public final class CommonOptions {
+
+    @Option(
+            names = {"-h", "--help"},
+            usageHelp = true,
+            description = "Print this help.",
+            order = 101)
+    @SuppressWarnings("UnusedVariable") // picocli acts on it by itself
+    private boolean help;
+
+    @Option(names = "--version", versionHelp = true, description = "Print the version.", order = 102)
+    @SuppressWarnings("UnusedVariable") // as above
+    private boolean version;
+
+    @Option(
+            names = "--color",
+            paramLabel = "WHEN",
+            description = "Use colors: always, never, or auto, which means on a terminal unless NO_COLOR is set.",
+            order = 103)
+    private Color color = Color.AUTO;
+
+    @Option(names = "--verbose", description = "Print on stderr what the command is doing.", order = 104)
+    private boolean verbose;
+
+    @Option(names = "--debug", description = "Print even more, and the stack trace of a failure.", order = 105)
+    private boolean debug;
+
+    @Spec(Spec.Target.MIXEE)
+    @SuppressWarnings("NullAway.Init") // picocli sets it
+    private CommandSpec command;
+
+    /** Sets the log level that the options ask for, and returns where to print. */
+    public Output output() {
+        if (debug || verbose) {
+            Log.verbose(debug);
+        }
+        return new Output(command.commandLine().getOut(), command.commandLine().getErr(), color);
+    }
+
+    /** The exception for options that conflict or are out of range. It is printed with a hint at the help. */
+    public ParameterException misuse(IllegalArgumentException why) {
+        return new ParameterException(command.commandLine(), String.valueOf(why.getMessage()), why);
+    }
+
+    /** Whether the user typed the option, as opposed to its having its default. */
+    public boolean isGiven(String option) {
+        return command.commandLine().getParseResult().hasMatchedOption(option);
+    }
+
+    /** @throws IllegalArgumentException if the user typed one of these options, which has no meaning for {@code what} */
+    public void refuse(List<String> options, String what) {
+        for (String option : options) {
+            if (isGiven(option)) {
+                throw new IllegalArgumentException(option + " has no meaning for " + what);
+            }
+        }
+    }
+
+    boolean isDebug() {
+        return debug;
+    }
+
+    /** The value of an option that is given, before it was converted. */
+    public String typed(String option) {
+        return command.findOption(option).stringValues().get(0);
+    }
+}

@@ -1,0 +1,185 @@
+package dev.lockstep.cli.shared;
+
+import java.io.ByteArrayInputStream;
+import java.io.IOException;
+import java.io.InputStream;
+import java.io.StringWriter;
+import java.nio.charset.CharacterCodingException;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.Files;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Locale;
+import java.util.Optional;
+import java.util.function.UnaryOperator;
+import java.util.regex.Pattern;
+import org.snakeyaml.engine.v2.api.LoadSettings;
+import org.snakeyaml.engine.v2.api.YamlUnicodeReader;
+import org.snakeyaml.engine.v2.api.lowlevel.Compose;
+import org.snakeyaml.engine.v2.common.ScalarStyle;
+import org.snakeyaml.engine.v2.exceptions.Mark;
+import org.snakeyaml.engine.v2.exceptions.MarkedYamlEngineException;
+import org.snakeyaml.engine.v2.exceptions.ScannerException;
+import org.snakeyaml.engine.v2.exceptions.YamlEngineException;
+import org.snakeyaml.engine.v2.nodes.MappingNode;
+import org.snakeyaml.engine.v2.nodes.Node;
+import org.snakeyaml.engine.v2.nodes.NodeTuple;
+import org.snakeyaml.engine.v2.nodes.ScalarNode;
+import org.snakeyaml.engine.v2.nodes.SequenceNode;
+
+/** A YAML file of keys, each with a value or a list. Values stay the text that was typed. No message quotes one, as it may be a secret. */
+final class ConfigFile {
+    private static final int LONGEST = 1 << 20;
+    private static final String QUOTE =
+            "Put a value in 'quotes' if it has ': ' or ' #', ends with ':', or begins with a sign such as *";
+
+    /** A keyboard for Chinese types these in place of the signs of YAML. */
+    private static final Pattern FULL_WIDTH = Pattern.compile("(?m)^[^#\n]*?([，、；：【】])");
+
+    /** What precedes a value on its line, and what follows it. The parser refuses tabs there. */
+    private static final Pattern MARGIN = Pattern.compile("(?m)^[ \t]*+(?:[\\w-]++:|-)?[ \t]*+|\t++(?= *+(?:#|$))");
+
+    /**
+     * One key of the file.
+     *
+     * @param where the file and the line, for messages
+     * @param key in lower case, with hyphens between words
+     * @param unquoted those of the values that have no quotes around them
+     */
+    record Entry(String where, String key, List<String> values, List<String> unquoted) {}
+
+    private final Path file;
+    private final UnaryOperator<String> labels;
+
+    /** @param labels gives the form of a key's values as the help shows it, such as {@code [NAME=]URI} */
+    ConfigFile(Path file, UnaryOperator<String> labels) {
+        this.file = file;
+        this.labels = labels;
+    }
+
+    /** @throws IllegalArgumentException if the file cannot be read, or has another form */
+    List<Entry> read() {
+        String yaml = MARGIN.matcher(load()).replaceAll(margin -> margin.group().replace('\t', ' '));
+        Node root = parse(yaml)
+                .orElseThrow(
+                        () -> new IllegalArgumentException(file + " is empty; expected lines such as 'listen: 9641'"));
+        if (!(root instanceof MappingNode mapping)) {
+            throw bad(
+                    root.getStartMark(),
+                    "expected lines such as 'listen: 9641', with a space after the colon" + fullWidth(yaml));
+        }
+        List<Entry> entries = new ArrayList<>();
+        for (NodeTuple tuple : mapping.getValue()) {
+            Optional<Mark> at = tuple.getKeyNode().getStartMark();
+            if (!(tuple.getKeyNode() instanceof ScalarNode name)
+                    || !name.getValue().matches("[\\w-]+")) {
+                throw bad(at, "expected the name of an option before the colon");
+            }
+            String key =
+                    name.getValue().toLowerCase(Locale.ROOT).replace('_', '-').replaceFirst("^--", "");
+            List<Node> values =
+                    tuple.getValueNode() instanceof SequenceNode list ? list.getValue() : List.of(tuple.getValueNode());
+            entries.add(new Entry(
+                    where(at),
+                    key,
+                    values.stream().map(value -> text(key, value, yaml)).toList(),
+                    values.stream()
+                            .filter(value -> !isQuoted(value))
+                            .map(value -> text(key, value, yaml))
+                            .toList()));
+        }
+        return entries;
+    }
+
+    private String text(String key, Node value, String yaml) {
+        String label = labels.apply(key);
+        if (value instanceof MappingNode && label.contains("=")) {
+            throw bad(
+                    value.getStartMark(),
+                    key + " has a name with a colon after it; expected '=' and no space, in a list such as ['"
+                            + label.replaceFirst("^\\[(\\w+=)]", "$1") + "']");
+        }
+        if (!(value instanceof ScalarNode scalar)) {
+            throw bad(value.getStartMark(), key + " has a nested value; expected text, or a list of texts. " + QUOTE);
+        }
+        if (scalar.getValue().isEmpty()
+                || (scalar.isPlain() && scalar.getValue().matches("~|null|Null|NULL"))) {
+            throw bad(value.getStartMark(), key + " has no value; give one, or remove the line");
+        }
+        if (scalar.isPlain() && scalar.getValue().matches("(?s)[‘’“”„].*")) {
+            throw bad(value.getStartMark(), key + " begins with a typographic quote; expected 'straight quotes'");
+        }
+        if (scalar.getScalarStyle() == ScalarStyle.DOUBLE_QUOTED
+                && typed(value, yaml).replace("\\\\", "").contains("\\x")) {
+            throw bad(
+                    value.getStartMark(),
+                    key
+                            + " has \\x in double quotes, where YAML makes a character of it and not a byte; use 'single quotes'");
+        }
+        return isQuoted(value) ? scalar.getValue() : scalar.getValue().strip(); // YAML ends a block with a line break
+    }
+
+    private static String fullWidth(String yaml) {
+        return FULL_WIDTH
+                .matcher(yaml)
+                .results()
+                .findFirst()
+                .map(sign -> ". Line " + yaml.substring(0, sign.end()).lines().count() + " has the full-width sign "
+                        + sign.group(1) + ", where YAML knows only , : [ ]")
+                .orElse("");
+    }
+
+    private static boolean isQuoted(Node value) {
+        return value instanceof ScalarNode scalar
+                && (scalar.getScalarStyle() == ScalarStyle.SINGLE_QUOTED
+                        || scalar.getScalarStyle() == ScalarStyle.DOUBLE_QUOTED);
+    }
+
+    private static String typed(Node value, String yaml) {
+        return yaml.substring(
+                yaml.offsetByCodePoints(0, value.getStartMark().orElseThrow().getIndex()),
+                yaml.offsetByCodePoints(0, value.getEndMark().orElseThrow().getIndex()));
+    }
+
+    private Optional<Node> parse(String yaml) {
+        try {
+            return new Compose(LoadSettings.builder().build()).composeString(yaml);
+        } catch (MarkedYamlEngineException e) { // its message quotes the line
+            // The scanner notices a missing colon or quote only lines later.
+            throw bad(
+                    e instanceof ScannerException ? e.getContextMark().or(e::getProblemMark) : e.getProblemMark(),
+                    "this is not one YAML document; expected lines such as 'listen: 9641'. " + QUOTE + fullWidth(yaml));
+        } catch (YamlEngineException e) {
+            throw new IllegalArgumentException(file + " has control characters; save it as plain text in UTF-8", e);
+        }
+    }
+
+    private String load() {
+        try (InputStream content = Files.newInputStream(file)) {
+            byte[] bytes = content.readNBytes(LONGEST + 1);
+            if (bytes.length > LONGEST) {
+                throw new IllegalArgumentException(file + " is longer than 1 MiB; expected a YAML file of options");
+            }
+            StringWriter text = new StringWriter();
+            new YamlUnicodeReader(new ByteArrayInputStream(bytes)).transferTo(text);
+            return text.toString();
+        } catch (CharacterCodingException e) {
+            throw new IllegalArgumentException(file + " is not text in UTF-8; save it as UTF-8", e);
+        } catch (IOException e) {
+            String why = e instanceof NoSuchFileException
+                    ? "there is no such file"
+                    : e instanceof AccessDeniedException ? "this process may not read it" : e.getMessage();
+            throw new IllegalArgumentException("--config " + file + " cannot be read: " + why, e);
+        }
+    }
+
+    private IllegalArgumentException bad(Optional<Mark> at, String why) {
+        return new IllegalArgumentException(where(at) + ": " + why);
+    }
+
+    private String where(Optional<Mark> at) {
+        return file + at.map(mark -> ", line " + (mark.getLine() + 1)).orElse("");
+    }
+}

@@ -1,0 +1,180 @@
+package dev.lockstep.cli.shared;
+
+import dev.lockstep.cli.shared.ConfigFile.Entry;
+import dev.lockstep.topology.TypedPath;
+import java.lang.reflect.Field;
+import java.nio.file.Path;
+import java.util.ArrayList;
+import java.util.Collections;
+import java.util.HashSet;
+import java.util.LinkedHashMap;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Set;
+import java.util.Stack;
+import java.util.TreeMap;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
+import picocli.CommandLine.IParameterConsumer;
+import picocli.CommandLine.Model.ArgSpec;
+import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
+import picocli.CommandLine.Option;
+import picocli.CommandLine.ParameterException;
+
+/**
+ * The option that reads a command's other options from a file. A key is the long name of an option, or the name of the field that takes
+ * the positional parameters.
+ */
+public final class ConfigOption {
+
+    @Option(
+            names = "--config",
+            paramLabel = "FILE",
+            description =
+                    "A YAML file with these options as keys, such as 'listen: 9641'. The command line wins over it.",
+            parameterConsumer = Expansion.class,
+            order = 50)
+    @SuppressWarnings("UnusedVariable") // the consumer acts on it
+    private @Nullable Path file;
+
+    /** The message of picocli, with the file and the line in place of the option if the value came from there. */
+    static String placed(ParameterException failure, String message) {
+        OptionSpec config = failure.getCommandLine().getCommandSpec().findOption("--config");
+        Entry entry = config != null && config.parameterConsumer() instanceof Expansion expansion
+                ? expansion.taken.get(failure.getArgSpec())
+                : null;
+        return entry == null
+                ? message
+                : about(entry, "is wrong: " + message.replaceFirst("^Invalid value for option [^:]*: ", ""));
+    }
+
+    /** Adds the file's options to the arguments, so that picocli treats them as if they were typed. */
+    @SuppressWarnings("JdkObsolete") // picocli's Stack
+    static final class Expansion implements IParameterConsumer {
+        /** The entries that the command line has not replaced. */
+        private final Map<ArgSpec, Entry> taken = new LinkedHashMap<>();
+
+        @Override
+        public void consumeParameters(Stack<String> args, ArgSpec config, CommandSpec command) {
+            try {
+                if (args.isEmpty()) {
+                    throw new IllegalArgumentException("--config needs the name of a file");
+                }
+                Path file = TypedPath.of(args.pop());
+                Set<ArgSpec> typed = stillToCome(args, command);
+                if (typed.contains(config)) {
+                    throw new IllegalArgumentException("--config is given twice; expected one file");
+                }
+                typed.addAll(command.commandLine().getParseResult().matchedArgs());
+                Map<String, ArgSpec> keys = keys(command, config);
+                taken.putAll(byArgument(new ConfigFile(file, key -> label(keys.get(key))).read(), keys));
+                taken.keySet().removeAll(typed);
+                List<String> words = new ArrayList<>();
+                taken.forEach((argument, entry) ->
+                        entry.values().forEach(value -> words.addAll(words(entry, argument, value))));
+                Collections.reverse(words);
+                args.addAll(words);
+            } catch (IllegalArgumentException e) {
+                // For any other exception, picocli prints all arguments, passwords included.
+                throw new ParameterException(command.commandLine(), String.valueOf(e.getMessage()), e);
+            }
+        }
+    }
+
+    /** The options and parameters that the rest of the command line gives. Its first word is the last of the list. */
+    private static Set<ArgSpec> stillToCome(List<String> reversed, CommandSpec command) {
+        Set<ArgSpec> typed = new HashSet<>();
+        boolean isValue = false;
+        for (int i = reversed.size() - 1; i >= 0; i--) {
+            String word = reversed.get(i);
+            OptionSpec option = command.optionsMap().get(word.replaceFirst("(?s)=.*", ""));
+            if (isValue) {
+                isValue = false;
+            } else if (option == null) {
+                typed.addAll(command.positionalParameters());
+            } else {
+                typed.add(option);
+                isValue = option.arity().min() > 0 && !word.contains("=");
+            }
+        }
+        return typed;
+    }
+
+    private static Map<String, ArgSpec> keys(CommandSpec command, ArgSpec config) {
+        Map<String, ArgSpec> keys = new TreeMap<>();
+        command.optionsMap().forEach((name, option) -> {
+            if (name.startsWith("--") && !option.equals(config) && !option.usageHelp() && !option.versionHelp()) {
+                keys.put(name.substring(2), option);
+            }
+        });
+        command.positionalParameters().forEach(each -> keys.put(((Field) each.userObject()).getName(), each));
+        return keys;
+    }
+
+    private static String label(@Nullable ArgSpec argument) {
+        return argument == null ? "" : argument.paramLabel();
+    }
+
+    private static Map<ArgSpec, Entry> byArgument(List<Entry> entries, Map<String, ArgSpec> keys) {
+        Map<ArgSpec, Entry> seen = new LinkedHashMap<>();
+        for (Entry entry : entries) {
+            ArgSpec argument = keys.get(entry.key());
+            if (argument == null) {
+                List<String> meant = Spelling.nearest(entry.key(), keys.keySet());
+                throw bad(
+                        entry,
+                        meant.isEmpty()
+                                ? "is no option. The keys are " + String.join(", ", keys.keySet())
+                                : "is no option. Did you mean " + String.join(" or ", meant) + "?");
+            }
+            if (seen.put(argument, entry) != null) {
+                throw bad(entry, "is given twice; keep one" + (argument.isMultiValue() ? ", with a list [a, b]" : ""));
+            }
+            if (entry.values().size() != 1 && !argument.isMultiValue()) {
+                throw bad(entry, "has a list; expected one value");
+            }
+            if (argument.isMultiValue()
+                    && entry.unquoted().stream().anyMatch(value -> value.matches("(?s).*[，、；].*"))) {
+                LoggerFactory.getLogger(ConfigOption.class)
+                        .warn(
+                                about(
+                                        entry,
+                                        "has a full-width comma or semicolon, which separates nothing and stays in the value. Write a list such as ['a', 'b'], or put the one value in 'quotes'"));
+            }
+            if (argument.isMultiValue() && entry.unquoted().stream().anyMatch(value -> seemsSeveral(value, argument))) {
+                throw bad(
+                        entry,
+                        "seems to have several values in one; write a list such as ['a', 'b'], or put the one value in 'quotes'");
+            }
+        }
+        return seen;
+    }
+
+    /** YAML joins the lines of a list that lacks its dashes. As one pattern they would match no key, and nobody would notice. */
+    private static boolean seemsSeveral(String value, ArgSpec argument) {
+        return !value.contains("://") // a URI may have commas and a name with blanks, and is checked anyway
+                && (value.chars().anyMatch(Character::isWhitespace)
+                        || (value.contains(",") && argument.splitRegex().isEmpty()));
+    }
+
+    private static List<String> words(Entry entry, ArgSpec argument, String value) {
+        if (argument.typeInfo().isBoolean()) {
+            return switch (value.toLowerCase(Locale.ROOT)) {
+                case "true", "yes", "on" -> List.of("--" + entry.key());
+                case "false", "no", "off" -> List.of();
+                default -> throw bad(entry, "is a switch; expected true or false");
+            };
+        }
+        return List.of(argument.isOption() ? "--" + entry.key() + "=" + value : value);
+    }
+
+    private static IllegalArgumentException bad(Entry entry, String why) {
+        return new IllegalArgumentException(about(entry, why));
+    }
+
+    private static String about(Entry entry, String why) {
+        return entry.where() + ": " + entry.key() + " " + why;
+    }
+}

@@ -1,0 +1,62 @@
+package dev.lockstep.cli.shared;
+
+import dev.lockstep.topology.Deployment;
+import java.util.HashMap;
+import java.util.Map;
+import picocli.CommandLine.ITypeConverter;
+import picocli.CommandLine.TypeConversionException;
+
+/** Reads a deployment URI. It throws picocli's own exception, because for any other picocli prints the URI with its password. */
+public final class DeploymentConverter implements ITypeConverter<Deployment> {
+    private static final String USUAL_PASSWORD = "REDISCLI_AUTH";
+    private static final String USUAL_PASSWORD_OF_SENTINELS = "REDIS_SENTINEL_PASSWORD";
+
+    @Override
+    public Deployment convert(String uri) {
+        return read(uri, System.getenv());
+    }
+
+    private static Deployment read(String uri, Map<String, String> environment) {
+        try {
+            return Deployment.parse(uri, environment);
+        } catch (IllegalArgumentException e) {
+            throw new TypeConversionException(e.getMessage());
+        }
+    }
+
+    /**
+     * Reads the URI of a source or target. If the URI has no password, that side's environment variables apply, or else
+     * the general ones.
+     *
+     * @param side the prefix of the side's variables, such as {@code LOCKSTEP_SOURCE}
+     */
+    public static Deployment read(String uri, String side, Map<String, String> environment) {
+        Map<String, String> own = new HashMap<>(environment);
+        prefer(side + "_AUTH", USUAL_PASSWORD, own);
+        prefer(side + "_SENTINEL_AUTH", USUAL_PASSWORD_OF_SENTINELS, own);
+        return read(uri, own);
+    }
+
+    private static void prefer(String variable, String usual, Map<String, String> environment) {
+        String password = environment.get(variable);
+        if (password != null && !password.isEmpty()) {
+            environment.put(usual, password);
+        }
+    }
+
+    /** Reads the URI of the source. */
+    public static final class OfSource implements ITypeConverter<Deployment> {
+        @Override
+        public Deployment convert(String uri) {
+            return read(uri, "LOCKSTEP_SOURCE", System.getenv());
+        }
+    }
+
+    /** Reads the URI of the target. */
+    public static final class OfTarget implements ITypeConverter<Deployment> {
+        @Override
+        public Deployment convert(String uri) {
+            return read(uri, "LOCKSTEP_TARGET", System.getenv());
+        }
+    }
+}

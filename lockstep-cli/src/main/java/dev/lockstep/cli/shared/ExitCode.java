@@ -1,0 +1,27 @@
+package dev.lockstep.cli.shared;
+
+/** How a command ended, for the shell. */
+public enum ExitCode {
+    /** The command succeeded. Also for a command that runs until it is stopped. */
+    OK(0),
+    /** The command failed, or a drill did not see enough to give a verdict. */
+    FAILURE(1),
+    /** The arguments are wrong. */
+    USAGE(2),
+    /** The command ran to its end, and found a broken promise, a difference, or what {@code --fail-on} names. */
+    FINDINGS(3),
+    /** No verified primary: nothing listens, no server answers, or the credentials are refused. Or a service finds a server not ready. */
+    CANNOT_CONNECT(4),
+    /** The command was stopped before it had a result. */
+    INTERRUPTED(130);
+
+    private final int code;
+
+    ExitCode(int code) {
+        this.code = code;
+    }
+
+    public int code() {
+        return code;
+    }
+}

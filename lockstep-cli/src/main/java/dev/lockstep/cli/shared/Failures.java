@@ -1,0 +1,159 @@
+package dev.lockstep.cli.shared;
+
+import dev.lockstep.local.LocalRedisException;
+import dev.lockstep.sync.SyncException;
+import dev.lockstep.topology.ShellText;
+import dev.lockstep.topology.SwitchoverException;
+import dev.lockstep.topology.TopologyException;
+import java.io.PrintWriter;
+import java.io.UncheckedIOException;
+import java.util.List;
+import java.util.Locale;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+import org.slf4j.LoggerFactory;
+import picocli.CommandLine;
+import picocli.CommandLine.IExecutionExceptionHandler;
+import picocli.CommandLine.IExecutionStrategy;
+import picocli.CommandLine.IExitCodeExceptionMapper;
+import picocli.CommandLine.IParameterExceptionHandler;
+import picocli.CommandLine.ParameterException;
+import picocli.CommandLine.ParseResult;
+import picocli.CommandLine.RunLast;
+import picocli.CommandLine.UnmatchedArgumentException;
+
+/** The message and the exit code of a failed command. It never prints a password, and a stack trace only with {@code --debug}. */
+public final class Failures
+        implements IParameterExceptionHandler,
+                IExecutionStrategy,
+                IExecutionExceptionHandler,
+                IExitCodeExceptionMapper {
+
+    /** Picocli hands only exceptions to its handler. */
+    @Override
+    public int execute(ParseResult parsed) {
+        try {
+            return new RunLast().execute(parsed);
+        } catch (OutOfMemoryError e) {
+            List<CommandLine> commands = parsed.asCommandLineList();
+            return report(e, commands.get(commands.size() - 1));
+        }
+    }
+
+    @Override
+    public int handleParseException(ParameterException failure, String[] args) {
+        CommandLine command = failure.getCommandLine();
+        PrintWriter err = command.getErr();
+        err.println("lockstep: " + wrongUsage(failure));
+        if (!isCommandMistyped(failure)) {
+            UnmatchedArgumentException.printSuggestions(failure, err);
+        }
+        String name = command.getCommandSpec().qualifiedName();
+        err.println("Try: " + name + " --help");
+        return ExitCode.USAGE.code();
+    }
+
+    /** If the user typed an unknown command, prints the likely or the available commands, and returns true. */
+    private static boolean isCommandMistyped(ParameterException failure) {
+        CommandLine command = failure.getCommandLine();
+        if (!(failure instanceof UnmatchedArgumentException unmatched)
+                || command.getSubcommands().isEmpty()
+                || unmatched.getUnmatched().get(0).startsWith("-")) {
+            return false;
+        }
+        String name = command.getCommandSpec().qualifiedName();
+        Set<String> commands = command.getSubcommands().keySet();
+        List<String> meant = Spelling.nearest(unmatched.getUnmatched().get(0).toLowerCase(Locale.ROOT), commands);
+        command.getErr()
+                .println(
+                        meant.isEmpty()
+                                ? "The commands are " + String.join(", ", commands) + "."
+                                : "Did you mean: " + name + " " + String.join(" or " + name + " ", meant) + "?");
+        return true;
+    }
+
+    /** Quotes only the first unknown argument, cut at '=', because the rest may be a password. */
+    private static String wrongUsage(ParameterException failure) {
+        if (failure instanceof UnmatchedArgumentException unmatched) {
+            String first = unmatched.getUnmatched().get(0);
+            return first.startsWith("-")
+                    ? "Unknown option " + first.replaceFirst("=.*", "")
+                    : "Unexpected argument '" + masked(first.replaceFirst("(?s)^(\\w[\\w+-]*://)?.*@", "$1***@")) + "'";
+        }
+        return masked(ConfigOption.placed(failure, String.valueOf(failure.getMessage()))
+                .replaceFirst("' is not (an int|a long)$", "' is not a whole number")
+                .replaceFirst("^Invalid value for positional parameter at index \\d+ \\([^)]*\\): ", ""));
+    }
+
+    /** Masks the user info of every URI in the text. The user info ends at the last @, because a password may contain one. */
+    public static String masked(String text) {
+        return text.replaceAll("://\\S*@", "://***@").replaceAll("(?i)(password=)[^&#\\s]*", "$1***");
+    }
+
+    @Override
+    public int handleExecutionException(Exception failure, CommandLine command, @Nullable ParseResult parsed) {
+        return report(failure, command);
+    }
+
+    private int report(Throwable failure, CommandLine command) {
+        PrintWriter err = command.getErr();
+        if (Log.isService()) {
+            LoggerFactory.getLogger(Failures.class).error("{}", text(failure));
+        } else {
+            err.println("lockstep: " + pastable(text(failure)));
+        }
+        if (isDebug(command)) {
+            failure.printStackTrace(err);
+        }
+        return getExitCode(failure);
+    }
+
+    /** A user may paste a whole message into a shell, so this makes its sentences harmless there. */
+    public static String pastable(String message) {
+        List<String> lines = message.lines().toList();
+        if (lines.stream().noneMatch(Failures::isForShell)) {
+            return message;
+        }
+        return ShellText.inert(lines.get(0))
+                + lines.stream()
+                        .skip(1)
+                        .map(line -> "\n" + (isForShell(line) ? line : ShellText.remark(line.strip())))
+                        .collect(Collectors.joining());
+    }
+
+    private static boolean isForShell(String line) {
+        return line.startsWith("  ") && (ShellText.isCommand(line.strip()) || ShellText.isDecision(line.strip()));
+    }
+
+    private static boolean isDebug(CommandLine command) {
+        return command.getCommandSpec().mixins().values().stream()
+                .anyMatch(mixin -> mixin.userObject() instanceof CommonOptions common && common.isDebug());
+    }
+
+    private static String text(Throwable failure) {
+        if (failure instanceof OutOfMemoryError) {
+            long megabytes = Runtime.getRuntime().maxMemory() >> 20;
+            return "Java ran out of memory with a heap of " + megabytes + " MB: " + failure.getMessage()
+                    + ". Give it more, for example with JDK_JAVA_OPTIONS=-Xmx" + 4 * megabytes + "m";
+        }
+        if (failure instanceof TopologyException
+                || failure instanceof SwitchoverException
+                || failure instanceof RefusedException
+                || failure instanceof SyncException
+                || failure instanceof LocalRedisException
+                || failure instanceof UncheckedIOException) {
+            return String.valueOf(failure.getMessage());
+        }
+        return "This should not have happened: " + masked(failure.toString())
+                + "\nRun it again with --debug to see where, and report it.";
+    }
+
+    @Override
+    public int getExitCode(Throwable failure) {
+        // Only as a service, because the scripts of earlier releases expect 1 from a server that is not ready.
+        boolean mayPass = failure instanceof TopologyException
+                || (Log.isService() && failure instanceof SyncException refusal && refusal.serverWasNotReady());
+        return (mayPass ? ExitCode.CANNOT_CONNECT : ExitCode.FAILURE).code();
+    }
+}

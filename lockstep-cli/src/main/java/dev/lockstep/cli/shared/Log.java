@@ -1,0 +1,95 @@
+package dev.lockstep.cli.shared;
+
+import ch.qos.logback.classic.Level;
+import ch.qos.logback.classic.LoggerContext;
+import ch.qos.logback.classic.encoder.PatternLayoutEncoder;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.ConsoleAppender;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+/** The command's log. By default it prints warnings on stderr, without stack traces. */
+public final class Log {
+    private static final String BRIEF = "lockstep: %replace(%msg){'(?s):?\\n.*', ''}%n%nopex"; // the first line
+    private static final String CHATTY = "%d{HH:mm:ss.SSS} %-5level %logger{0}: %msg%n%nopex";
+    private static final String FULL = "%d{HH:mm:ss.SSS} %-5level [%thread] %logger: %msg%n";
+
+    /** One line for each event, whatever a server or a user has put into the message. */
+    private static final String TIMED =
+            "%d{yyyy-MM-dd'T'HH:mm:ss.SSSXXX} %-5level %replace(%msg){'\\s*[\\p{Cntrl}\\v]+\\s*', ' '}%n";
+
+    /** The level that {@link #verbose} has set. A drill hands this system property on to the JVM of its clients. */
+    private static final String LEVEL = "lockstep.log-level";
+
+    private static volatile boolean timed;
+
+    private Log() {}
+
+    /** Sets the log up at the start of the JVM. */
+    public static void start(LoggerContext context) {
+        String level = System.getProperty(LEVEL);
+        if (level != null) {
+            installVerbose(context, Level.toLevel(level));
+            return;
+        }
+        install(context, BRIEF, Level.WARN);
+        // Each command reports an unreachable primary in its own way, and a drill kills primaries on purpose.
+        context.getLogger("dev.lockstep.topology.ShardWatch").setLevel(Level.ERROR);
+        // Only a drill's controls use this package, and their figures show their failures.
+        context.getLogger("io.lettuce.core.masterreplica").setLevel(Level.OFF);
+    }
+
+    /** Logs progress too. With {@code everything}, also logs details and stack traces. */
+    static void verbose(boolean everything) {
+        LoggerContext context = (LoggerContext) LoggerFactory.getILoggerFactory();
+        context.reset();
+        Level level = everything ? Level.DEBUG : Level.INFO;
+        System.setProperty(LEVEL, level.toString());
+        installVerbose(context, level);
+    }
+
+    private static void installVerbose(LoggerContext context, Level level) {
+        install(context, level.equals(Level.DEBUG) ? FULL : CHATTY, level);
+    }
+
+    /**
+     * Turns the log into that of a service: each line has the date, the time and a level, and the command and {@code watch} also log
+     * their events. Call it after {@link CommonOptions#output}, whose levels it keeps.
+     */
+    public static void asService() {
+        LoggerContext context = (LoggerContext) LoggerFactory.getILoggerFactory();
+        boolean everything = context.getLogger("dev.lockstep").isDebugEnabled();
+        context.getLogger(Logger.ROOT_LOGGER_NAME).detachAndStopAllAppenders();
+        append(context, everything ? TIMED : TIMED + "%nopex");
+        if (!everything) {
+            context.getLogger("dev.lockstep.cli").setLevel(Level.INFO);
+            context.getLogger("dev.lockstep.watch").setLevel(Level.INFO);
+        }
+        timed = true;
+    }
+
+    /** Whether {@link #asService} was called, so that a failure belongs in the log. */
+    static boolean isService() {
+        return timed;
+    }
+
+    private static void install(LoggerContext context, String pattern, Level ours) {
+        append(context, pattern);
+        context.getLogger(Logger.ROOT_LOGGER_NAME).setLevel(Level.ERROR);
+        context.getLogger("dev.lockstep").setLevel(ours);
+    }
+
+    private static void append(LoggerContext context, String pattern) {
+        PatternLayoutEncoder encoder = new PatternLayoutEncoder();
+        encoder.setContext(context);
+        encoder.setPattern(pattern);
+        encoder.start();
+        ConsoleAppender<ILoggingEvent> stderr = new ConsoleAppender<>();
+        stderr.setContext(context);
+        stderr.setName("stderr");
+        stderr.setTarget("System.err");
+        stderr.setEncoder(encoder);
+        stderr.start();
+        context.getLogger(Logger.ROOT_LOGGER_NAME).addAppender(stderr);
+    }
+}

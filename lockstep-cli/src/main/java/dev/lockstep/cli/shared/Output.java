@@ -1,0 +1,89 @@
+package dev.lockstep.cli.shared;
+
+import java.io.PrintWriter;
+import java.util.Arrays;
+import java.util.List;
+import org.jline.utils.AttributedString;
+import org.slf4j.LoggerFactory;
+import org.slf4j.event.Level;
+import tools.jackson.databind.MapperFeature;
+import tools.jackson.databind.json.JsonMapper;
+
+/** Where a command prints: results go to stdout, and progress goes to stderr. */
+public final class Output {
+    private final PrintWriter out;
+    private final PrintWriter err;
+    private final Color color;
+
+    public Output(PrintWriter out, PrintWriter err, Color color) {
+        this.out = out;
+        this.err = err;
+        this.color = color;
+    }
+
+    /** Whether stdout (1) or stderr (2) is a terminal. Only the launcher can find out, so the answer is false without it. */
+    public static boolean isTerminal(int descriptor) {
+        return Arrays.asList(System.getProperty("lockstep.terminals", "").split(",", -1))
+                .contains(String.valueOf(descriptor));
+    }
+
+    /** The command's name as the user typed it, so that printed examples work as they are. The launcher passes it. */
+    public static String commandName() {
+        String typed = System.getProperty("lockstep.command", "lockstep");
+        return typed.contains(" ") ? "'" + typed + "'" : typed;
+    }
+
+    /** Prints text that has its own line breaks. */
+    public void text(String text) {
+        out.print(text);
+        out.flush();
+    }
+
+    public void line(String line) {
+        out.println(line);
+    }
+
+    /** Prints lines, in colour if colour is on. */
+    public void lines(List<AttributedString> lines) {
+        boolean coloured = color.on(isTerminal(1));
+        lines.forEach(line -> out.println(coloured ? line.toAnsi() : line.toString()));
+    }
+
+    /** Whether stdout still has a reader. {@code head}, for example, closes it early. */
+    public boolean isRead() {
+        return !out.checkError();
+    }
+
+    Color color() {
+        return color;
+    }
+
+    /** Prints one object on one line. */
+    public void json(Object value) {
+        out.println(Json.MAPPER.writeValueAsString(value));
+    }
+
+    public void progress(String line) {
+        err.println(line);
+    }
+
+    /** Prints an event or a warning on stderr, or into the log of a service. */
+    public void tell(Level level, String text) {
+        if (Log.isService()) {
+            LoggerFactory.getLogger(Output.class).atLevel(level).log("{}", text);
+        } else {
+            progress((level == Level.WARN ? "warning: " : "") + text);
+        }
+    }
+
+    public PrintWriter err() {
+        return err;
+    }
+
+    /** Loads Jackson on first use, so that commands without JSON start sooner. */
+    private static final class Json {
+        static final JsonMapper MAPPER = JsonMapper.builder()
+                .disable(MapperFeature.SORT_PROPERTIES_ALPHABETICALLY)
+                .build();
+    }
+}

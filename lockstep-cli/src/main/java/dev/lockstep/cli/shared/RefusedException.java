@@ -1,0 +1,11 @@
+package dev.lockstep.cli.shared;
+
+/** A command refuses to begin. Its message tells the user why. */
+public final class RefusedException extends RuntimeException {
+
+    private static final long serialVersionUID = 1L;
+
+    public RefusedException(String message) {
+        super(message);
+    }
+}

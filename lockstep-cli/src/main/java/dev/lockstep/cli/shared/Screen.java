@@ -1,0 +1,115 @@
+package dev.lockstep.cli.shared;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.ArrayList;
+import java.util.List;
+import org.jline.terminal.Size;
+import org.jline.terminal.Terminal;
+import org.jline.terminal.TerminalBuilder;
+import org.jline.utils.AttributedString;
+import org.jline.utils.Display;
+
+/** Shows changing text: in place on a terminal, and one block after another elsewhere. */
+public interface Screen extends AutoCloseable {
+
+    void show(List<AttributedString> lines);
+
+    @Override
+    default void close() {}
+
+    /** Returns a screen that redraws in place, if that is asked for and possible. */
+    static Screen on(Output output, boolean inPlace) {
+        if (inPlace && Output.isTerminal(1)) {
+            try {
+                // Turn off JLine's signal handlers, because StopSignal handles Ctrl-C.
+                Terminal terminal = TerminalBuilder.builder()
+                        .system(true)
+                        .dumb(true)
+                        .nativeSignals(false)
+                        .graphemeCluster(false)
+                        .build();
+                if (!terminal.getType().startsWith(Terminal.TYPE_DUMB)) {
+                    return new InPlace(terminal, output.color().on(true));
+                }
+                terminal.close();
+            } catch (IOException e) {
+                output.progress("This terminal cannot redraw in place: " + e.getMessage());
+            }
+        }
+        return inPlace ? new Blocks(output) : output::lines;
+    }
+
+    /** Blocks, each followed by an empty line. */
+    record Blocks(Output output) implements Screen {
+        @Override
+        public void show(List<AttributedString> lines) {
+            output.lines(lines);
+            output.line("");
+        }
+    }
+
+    /** The bottom lines of a terminal, which are redrawn where they have changed. */
+    final class InPlace implements Screen {
+        private static final int MARGIN = 4;
+
+        private final Terminal terminal;
+        private final Display display;
+        private final boolean coloured;
+
+        InPlace(Terminal terminal, boolean coloured) {
+            this.terminal = terminal;
+            this.display = new Display(terminal, false);
+            this.coloured = coloured;
+        }
+
+        @Override
+        public void show(List<AttributedString> lines) {
+            Size size = terminal.getSize();
+            int columns = size.getColumns() > 2 * MARGIN ? size.getColumns() : 80;
+            int rows = size.getRows() > 1 ? size.getRows() : 24;
+            display.resize(Size.of(columns, rows));
+            List<AttributedString> painted = lines.stream()
+                    .map(line -> coloured ? line : new AttributedString(line.toString()))
+                    .toList();
+            display.update(fitted(painted, columns - 1, rows - 1), -1);
+        }
+
+        /** Wraps long lines with an indent. Replaces the lines that exceed the height by their count. */
+        static List<AttributedString> fitted(List<AttributedString> lines, int columns, int rows) {
+            List<AttributedString> fitted = new ArrayList<>();
+            for (AttributedString line : lines) {
+                AttributedString rest = line;
+                while (rest.columnLength() > columns) {
+                    AttributedString piece = rest.columnSubSequence(0, columns);
+                    int blank = piece.toString().lastIndexOf(' ');
+                    boolean breaks = !piece.toString().substring(0, blank + 1).isBlank();
+                    int end = breaks ? blank + 1 : piece.length();
+                    fitted.add(rest.subSequence(0, end));
+                    rest = AttributedString.join(
+                            AttributedString.EMPTY,
+                            new AttributedString(" ".repeat(MARGIN)),
+                            rest.subSequence(end, rest.length()));
+                }
+                fitted.add(rest);
+            }
+            if (fitted.size() <= rows) {
+                return fitted;
+            }
+            List<AttributedString> shown = new ArrayList<>(fitted.subList(0, rows - 1));
+            shown.add(new AttributedString("and " + (fitted.size() - rows + 1) + " more lines, in a taller window"));
+            return shown;
+        }
+
+        @Override
+        public void close() {
+            terminal.writer().println();
+            terminal.flush();
+            try {
+                terminal.close();
+            } catch (IOException e) {
+                throw new UncheckedIOException("Cannot give the terminal back", e);
+            }
+        }
+    }
+}

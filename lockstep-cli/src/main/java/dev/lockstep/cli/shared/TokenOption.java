@@ -1,0 +1,43 @@
+package dev.lockstep.cli.shared;
+
+import dev.lockstep.topology.SecretFile;
+import dev.lockstep.watch.Access;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import org.jspecify.annotations.Nullable;
+import picocli.CommandLine.Option;
+
+/** The token that protects the HTTP server of {@code watch} or {@code sync}. */
+public final class TokenOption {
+
+    @Option(
+            names = "--token-file",
+            paramLabel = "FILE",
+            description =
+                    "A file with the token that HTTP requests must have. Needed if other machines can reach --listen."
+                            + " Default: the value of LOCKSTEP_TOKEN, if it is set.",
+            order = 41)
+    private @Nullable Path file;
+
+    /** @throws IllegalArgumentException if the address or the token is unfit */
+    public Access access(String listen) {
+        // A shell's <(command) can be read only once.
+        return file != null && Files.isRegularFile(file)
+                ? Access.withChangingToken(listen, secret(file)::read)
+                : Access.of(listen, read());
+    }
+
+    private static SecretFile secret(Path file) {
+        return new SecretFile("--token-file", file, "in LOCKSTEP_TOKEN");
+    }
+
+    /** Null if the user gave none. */
+    @Nullable
+    public String read() {
+        if (file != null) {
+            return secret(file).read();
+        }
+        String variable = System.getenv("LOCKSTEP_TOKEN");
+        return variable == null || variable.isBlank() ? null : variable.strip();
+    }
+}

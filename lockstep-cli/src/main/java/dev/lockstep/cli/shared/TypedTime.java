@@ -1,0 +1,223 @@
+package dev.lockstep.cli.shared;
+
+import java.math.BigDecimal;
+import java.time.DateTimeException;
+import java.time.Instant;
+import java.time.LocalDateTime;
+import java.time.Month;
+import java.time.ZoneId;
+import java.time.ZoneOffset;
+import java.time.zone.ZoneOffsetTransition;
+import java.time.zone.ZoneRules;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Locale;
+import java.util.Map;
+import java.util.Objects;
+import java.util.regex.MatchResult;
+import java.util.regex.Matcher;
+import java.util.regex.Pattern;
+import java.util.stream.Collectors;
+import picocli.CommandLine.TypeConversionException;
+
+/** Reads a point in time as people type it and programs print it, and refuses one that has two meanings. */
+public final class TypedTime {
+    /* It takes no time without a zone: the machine that restores may be in another one than its user thinks. */
+
+    private static final String CLOCK = "\\d{1,2}:\\d\\d(?::\\d\\d(?:[.,]\\d{0,9})?)?(?: ?[AP]M)?";
+    private static final String WEEKDAY = "^(MON|TUE|WED|THU|FRI|SAT|SUN)[A-Z]*,? ";
+    private static final Pattern FORM = Pattern.compile("(\\d{4})-(\\d\\d|[A-Z]{3,9})-(\\d{1,2})[T ]"
+            + "(\\d{1,2}):(\\d\\d)(?::(\\d\\d(?:[.,]\\d{0,9})?))?(?: ?([AP]M))? ?((?:[A-Z+-]\\S*)?)");
+    private static final Pattern SPAN = Pattern.compile("(\\d{1,6}(?:\\.\\d{1,3})?|AN? ) ?"
+            + "(S(?:EC(?:OND)?S?)?|M(?:IN(?:UTE)?S?)?|H(?:(?:OU)?RS?)?|D(?:AYS?)?|W(?:EEKS?)?) ?");
+
+    /** What the time zone database calls the winter and the summer of a place. */
+    private static final Map<String, String> ABBREVIATIONS = Map.ofEntries(
+            Map.entry("WET WEST", "Europe/Lisbon"),
+            Map.entry("GMT BST", "Europe/London"),
+            Map.entry("CET CEST", "Europe/Berlin"),
+            Map.entry("EET EEST", "Europe/Athens"),
+            Map.entry("MSK", "Europe/Moscow"),
+            Map.entry("WAT", "Africa/Lagos"),
+            Map.entry("CAT", "Africa/Maputo"),
+            Map.entry("EAT", "Africa/Nairobi"),
+            Map.entry("SAST", "Africa/Johannesburg"),
+            Map.entry("PKT", "Asia/Karachi"),
+            Map.entry("WIB", "Asia/Jakarta"),
+            Map.entry("HKT", "Asia/Hong_Kong"),
+            Map.entry("JST", "Asia/Tokyo"),
+            Map.entry("KST", "Asia/Seoul"),
+            Map.entry("AWST", "Australia/Perth"),
+            Map.entry("ACST ACDT", "Australia/Adelaide"),
+            Map.entry("AEST AEDT", "Australia/Sydney"),
+            Map.entry("NZST NZDT", "Pacific/Auckland"),
+            Map.entry("HST", "Pacific/Honolulu"),
+            Map.entry("AKST AKDT", "America/Anchorage"),
+            Map.entry("PST PDT", "America/Los_Angeles"),
+            Map.entry("MST MDT", "America/Denver"),
+            Map.entry("EST EDT", "America/New_York"));
+
+    /** Those that {@code date} prints for several zones. */
+    private static final Map<String, String> AMBIGUOUS = Map.of(
+            "CST", "America/Chicago, Asia/Shanghai or America/Havana",
+            "CDT", "America/Chicago or America/Havana",
+            "IST", "Asia/Kolkata, Europe/Dublin or Asia/Jerusalem",
+            "PST", "America/Los_Angeles or Asia/Manila");
+
+    private final String typed;
+
+    private TypedTime(String typed) {
+        this.typed = typed;
+    }
+
+    /**
+     * @param now from which "10 minutes ago" counts
+     * @throws TypeConversionException says how to write it
+     */
+    public static Instant parse(String text, Instant now) {
+        TypedTime time = new TypedTime(text);
+        String words = text.toUpperCase(Locale.ROOT)
+                .replaceAll("[\\s\\h]+", " ")
+                .replaceFirst("\\([^()]*\\)$", "") // restore prints the seconds since 1970 there
+                .strip();
+        if (words.matches("@?\\d{9,10}(\\.\\d{1,9})?")) {
+            return Instant.ofEpochMilli(
+                    new BigDecimal(words.replace("@", "")).movePointRight(3).longValue());
+        }
+        if (words.matches("\\d{13}")) {
+            return Instant.ofEpochMilli(Long.parseLong(words));
+        }
+        if (words.matches("(?:" + SPAN + "){1,5}AGO")) {
+            return now.minusMillis(
+                    SPAN.matcher(words).results().mapToLong(TypedTime::millis).sum());
+        }
+        try {
+            return time.byCalendar(words);
+        } catch (DateTimeException e) {
+            throw time.refused("is not a time: " + e.getMessage());
+        }
+    }
+
+    private static long millis(MatchResult span) {
+        double count = span.group(1).startsWith("A") ? 1 : Double.parseDouble(span.group(1));
+        return Math.round(count
+                * switch (span.group(2).charAt(0)) {
+                    case 'S' -> 1_000;
+                    case 'M' -> 60_000;
+                    case 'H' -> 3_600_000;
+                    case 'D' -> 86_400_000;
+                    default -> 604_800_000;
+                });
+    }
+
+    private Instant byCalendar(String words) {
+        Matcher form = FORM.matcher(yearFirst(words.replaceFirst(WEEKDAY, "")));
+        if (!form.matches()) {
+            throw refused("is not a time with a zone; expected one such as 2026-12-22T14:30:00Z,"
+                    + " '2026-12-22 15:30 Europe/Berlin' or '10 minutes ago', seconds since 1970, or a moment's name");
+        }
+        String seconds = Objects.requireNonNullElse(form.group(6), "0").replace(',', '.');
+        LocalDateTime wall = LocalDateTime.of(
+                Integer.parseInt(form.group(1)),
+                month(form.group(2)),
+                Integer.parseInt(form.group(3)),
+                hour(form),
+                Integer.parseInt(form.group(5)),
+                new BigDecimal(seconds).intValue(),
+                new BigDecimal(seconds)
+                        .remainder(BigDecimal.ONE)
+                        .movePointRight(9)
+                        .intValue());
+        if (words.matches(WEEKDAY + ".*") && !wall.getDayOfWeek().name().startsWith(words.substring(0, 3))) {
+            throw refused("names two days, because " + wall.toLocalDate() + " is a "
+                    + wall.getDayOfWeek().name().charAt(0)
+                    + wall.getDayOfWeek().name().substring(1).toLowerCase(Locale.ROOT)
+                    + ". Leave the weekday out");
+        }
+        return wall.toInstant(offset(wall, form.group(8)));
+    }
+
+    /** Brings the compact form, and those of {@code date} and of mail, into the order of ISO 8601. */
+    private static String yearFirst(String words) {
+        return words.replaceFirst("^(\\d{4})(\\d\\d)(\\d\\d)T(\\d\\d)(\\d\\d)(\\d\\d)", "$1-$2-$3 $4:$5:$6")
+                .replaceFirst("^(\\d{1,2}) ([A-Z]+),? ", "$2 $1 ")
+                .replaceFirst("^([A-Z]+) (\\d{1,2}),? (\\d{4}),? ", "$3-$1-$2 ")
+                .replaceFirst("^([A-Z]+) (\\d{1,2}) (" + CLOCK + "(?: \\S+)?) (\\d{4})", "$4-$1-$2 $3");
+    }
+
+    private static Month month(String word) {
+        return Arrays.stream(Month.values())
+                .filter(month -> month.name().startsWith(word) || word.matches("0?" + month.getValue()))
+                .findFirst()
+                .orElseThrow(() -> new DateTimeException("expected a month's number or English name, not " + word));
+    }
+
+    private static int hour(MatchResult form) {
+        int hour = Integer.parseInt(form.group(4));
+        if (form.group(7) == null) {
+            return hour;
+        }
+        if (hour < 1 || hour > 12) {
+            throw new DateTimeException("expected an hour from 1 to 12 before " + form.group(7));
+        }
+        return hour % 12 + (form.group(7).equals("PM") ? 12 : 0);
+    }
+
+    private ZoneOffset offset(LocalDateTime wall, String zone) {
+        if (zone.isEmpty()) {
+            throw refused("is not a time with a zone. Add one, as in '" + wall + " UTC', '" + wall + " +01:00' or '"
+                    + wall + " Europe/Berlin'");
+        }
+        if (zone.matches("Z|UTC?|GMT")) {
+            return ZoneOffset.UTC;
+        }
+        if (zone.matches("(UTC|GMT)?[+-][\\d:]+")) {
+            return ZoneOffset.of(zone.replaceFirst("^[A-Z]+", "").replaceFirst("^(.)(\\d:)", "$10$2"));
+        }
+        if (AMBIGUOUS.containsKey(zone)) {
+            throw refused("has several meanings. Instead of " + zone + " write an offset such as +01:00, or "
+                    + AMBIGUOUS.get(zone));
+        }
+        for (Map.Entry<String, String> place : ABBREVIATIONS.entrySet()) {
+            int season = List.of(place.getKey().split(" ", -1)).indexOf(zone);
+            if (season >= 0) {
+                return inSeason(wall, zone, ZoneId.of(place.getValue()), season);
+            }
+        }
+        return ZoneId.getAvailableZoneIds().stream()
+                .filter(name -> name.contains("/") && name.equalsIgnoreCase(zone))
+                .findFirst()
+                .map(name -> in(wall, ZoneId.of(name)))
+                .orElseThrow(() -> refused("has the unknown zone " + zone
+                        + "; expected UTC, an offset such as +01:00, or a place such as Europe/Berlin"));
+    }
+
+    /** People write CET in July too, and then mean either the offset or the place. */
+    private ZoneOffset inSeason(LocalDateTime wall, String abbreviation, ZoneId place, int hoursAhead) {
+        ZoneRules rules = place.getRules();
+        ZoneOffset named = ZoneOffset.ofTotalSeconds(
+                rules.getStandardOffset(wall.atZone(place).toInstant()).getTotalSeconds() + 3600 * hoursAhead);
+        if (!rules.isValidOffset(wall, named)) {
+            throw refused("has two meanings, because " + place + " did not have " + abbreviation + " then. Write "
+                    + either(wall, List.of(named, in(wall, place))));
+        }
+        return named;
+    }
+
+    private ZoneOffset in(LocalDateTime wall, ZoneId place) {
+        ZoneOffsetTransition change = place.getRules().getTransition(wall);
+        if (change == null) {
+            return place.getRules().getOffset(wall);
+        }
+        throw refused((change.isGap() ? "never came" : "came twice") + ", because the clocks of " + place
+                + " were changed. Write " + either(wall, List.of(change.getOffsetBefore(), change.getOffsetAfter())));
+    }
+
+    private static String either(LocalDateTime wall, List<ZoneOffset> offsets) {
+        return offsets.stream().map(offset -> wall.atOffset(offset).toString()).collect(Collectors.joining(" or "));
+    }
+
+    private TypeConversionException refused(String why) {
+        return new TypeConversionException("'" + typed + "' " + why);
+    }
+}

@@ -1,0 +1,243 @@
+package dev.lockstep.cli.data;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.lockstep.cli.Child;
+import dev.lockstep.cli.Released;
+import dev.lockstep.cli.Run;
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalRedis;
+import dev.lockstep.sync.BackupState;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
+import java.time.Duration;
+import java.time.Instant;
+import java.util.Map;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+
+/** The commands that make, check and restore a backup, on real servers: what they print, and how they end. */
+@Tag("long")
+class BackupCommandIT {
+    private static final Duration BOUND = Duration.ofSeconds(90);
+    private static final String SLOW = "?connectTimeout=5000ms&socketTimeout=5000ms";
+
+    @TempDir
+    private Path temp;
+
+    private static LocalDeployment source() {
+        return LocalRedis.standalone()
+                .password("s3cret")
+                .config("repl-diskless-sync-delay", "0")
+                .start();
+    }
+
+    private static JsonNode json(Run run) {
+        return JsonMapper.shared().readTree(run.out());
+    }
+
+    @Test
+    void aBackupIsMadeCheckedAndRestored() throws IOException {
+        try (LocalDeployment source = source();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            String from = source.uri() + SLOW;
+            String to = target.uri() + SLOW;
+            String folder = temp.resolve("backup").toString();
+            source.primary().command("SET", "key", "value");
+            assertThat(Run.of("status", from, "--backup", folder).out())
+                    .contains("WARNING: there is no backup in " + folder);
+
+            Run made = Run.of("backup", "--from", from, "--dir", folder, "--once");
+            assertThat(made.code()).as(made.err()).isZero();
+            assertThat(made.out()).endsWith("no ACL users and no settings.\n");
+            Released.holds("backup", Run.of("backup", "--from", from, "--dir", temp + "/other", "--once", "--json"));
+
+            Run status = Run.of("status", from, "--backup", folder, "--fail-on=warn");
+            assertThat(status.code()).isZero();
+            assertThat(status.out())
+                    .contains("Backup in " + folder + ": sound up to")
+                    .doesNotContain("s3cret");
+
+            Run deep = Run.of("verify", folder, "--deep", "--from", from, "--to", to, "--json");
+            assertThat(deep.code()).as(deep.err()).isZero();
+            assertThat(json(deep).at("/deep/verdict").asString()).isEqualToIgnoringCase("equal");
+            Released.holds("verify-deep", deep);
+
+            assertThat(Run.of("restore", folder, "--to", to).code())
+                    .as("the target has keys")
+                    .isEqualTo(1);
+            Run restored = Run.of("restore", folder, "--to", to, "--existing=wipe", "--expiry=as-then");
+            assertThat(target.primary().command("GET", "key")).isEqualTo("value");
+            String printedSeconds =
+                    restored.out().replaceFirst("(?s).*a moment by the clock, \\S+ \\((\\S+)\\).*", "$1");
+            assertThat(Run.of("restore", folder, "--until", printedSeconds, "--into", temp + "/into")
+                            .out())
+                    .contains("(" + printedSeconds + ")");
+            Released.holds("restore", Run.of("restore", folder, "--to", to, "--existing=wipe", "--json"));
+
+            Run old = Run.of("status", from, "--backup", folder, "--backup-age=1ms", "--fail-on=warn", "--json");
+            assertThat(old.code()).isEqualTo(3);
+            assertThat(json(old).at("/findings/0/kind").asString()).isEqualTo("backup-old");
+            Released.holds("status-backup", old);
+
+            try (Stream<Path> runs = Files.list(Path.of(folder, "shard-0"))) {
+                Files.delete(runs.findFirst().orElseThrow().resolve("appendonlydir/appendonly.aof.1.base.rdb"));
+            }
+            assertThat(Run.of("verify", folder, "--max-age=26h").code()).isEqualTo(3);
+            assertThat(Run.of("doctor", from, "--backup", folder).out())
+                    .contains("WARN  no-backup", "WARN  backup-damaged", "lockstep verify " + folder);
+            assertThat(Run.of("verify", folder).code()).isEqualTo(3);
+            Released.holds("verify-damaged", Run.of("verify", folder, "--json"));
+
+            Path head = Files.writeString(Path.of(folder, "lockstep-backup"), "lockstep-backup 3\n");
+            Run doctor = Run.of("doctor", from, "--backup", folder, "--json");
+            Released.holds("doctor-backup", doctor.out(), "deployments");
+            JsonNode newer = json(doctor).at("/backups/0/findings/0");
+            assertThat(newer.get("code").asString()).isEqualTo("backup-unreadable");
+            assertThat(newer.get("seen").asString()).contains("format 3");
+            assertThat(Run.of("backup", "--from", from, "--dir", head.toString())
+                            .err())
+                    .contains("is a file; expected");
+        }
+    }
+
+    @Test
+    void aMonitorAndAnOperatorSeeTwoNightsAndAFlush() {
+        try (LocalDeployment source = source();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            String from = source.uri() + SLOW;
+            String folder = temp.resolve("backup").toString();
+            source.primary().command("SET", "key", "value");
+            Run.of("backup", "--from", from, "--dir", folder, "--once", "--keep=90d");
+            source.primary().command("FLUSHALL");
+            assertThat(Run.of("backup", "--from", from, "--dir", folder, "--once", "--keep=7")
+                            .err())
+                    .contains("--keep 7 has no unit", "FLUSHALL", "--until before-flushall-");
+
+            assertThat(Run.of("verify", folder).code()).as("a gap").isEqualTo(3);
+            assertThat(Run.of("verify", folder, "--max-age=26h").code()).isZero();
+            assertThat(Run.of("verify", folder, "--max-age=1ms").code()).isEqualTo(3);
+            assertThat(Run.of("verify", folder + "-gone", "--max-age=26h").code())
+                    .isEqualTo(3);
+
+            JsonNode list = json(Run.of("restore", folder, "--list", "--json"));
+            assertThat(list.get("keepSeconds").asLong())
+                    .isEqualTo(Duration.ofDays(90).toSeconds());
+            assertThat(list.at("/periods/0/lastKeys").asLong()).isOne();
+            String before = list.at("/incidents/0/moment").asString();
+            assertThat(Run.of("restore", folder, "--list").out())
+                    .contains("a gap, because the backup was not running", before, "It is pinned");
+            assertThat(Run.of("restore", folder, "--until", before + "#1", "--to", target.uri() + SLOW)
+                            .code())
+                    .isZero();
+            assertThat(target.primary().command("GET", "key")).isEqualTo("value");
+
+            assertThat(Run.of("backup", "--dir", folder, "--release", before).code())
+                    .isZero();
+            assertThat(Run.of("restore", folder, "--list").out()).doesNotContain("pinned");
+
+            String inGap = Instant.parse(list.at("/gaps/0/from").asString())
+                    .plusMillis(1)
+                    .toString();
+            Run salvaged = Run.of(
+                    "restore", folder, "--until", inGap, "--salvage", "--existing=wipe", "--to", target.uri() + SLOW);
+            assertThat(salvaged.code()).as(salvaged.err()).isEqualTo(3);
+            assertThat(salvaged.out()).contains("Left out: What was written to shard-0 after", "This is no moment");
+            assertThat(target.primary().command("GET", "key")).isEqualTo("value");
+        }
+    }
+
+    /** A stored backup, since it has an exact moment, and a line that is added to it makes a gap. */
+    @Test
+    void momentsAndGapsAreToldAsReleased() throws IOException {
+        Path stored = Path.of("../lockstep-sync/src/test/resources/backup-format-1");
+        Path folder = temp.resolve("backup");
+        try (Stream<Path> files = Files.walk(stored)) {
+            for (Path file : files.toList()) {
+                Files.copy(file, folder.resolve(stored.relativize(file)));
+            }
+        }
+        Released.holds(
+                "restore-into",
+                Run.of("restore", folder.toString(), "--until=marked", "--into", temp + "/into", "--json"));
+
+        long later =
+                BackupState.of(folder).latest().orElseThrow().plusSeconds(60).toEpochMilli();
+        Files.writeString(folder.resolve("moments/1"), later + " 999999\n", StandardOpenOption.APPEND);
+        Released.holds("verify-gaps", Run.of("verify", folder.toString(), "--json"));
+    }
+
+    @Test
+    void aCommandThatExceedsTheHeapCostsASnapshot() throws Exception {
+        Path folder = temp.resolve("backup");
+        try (LocalDeployment source = source();
+                Child backup = Child.start(
+                        temp,
+                        Map.of("JAVA_TOOL_OPTIONS", "-Xmx64m"),
+                        "backup",
+                        "--from",
+                        source.uri() + SLOW,
+                        "--dir",
+                        folder.toString())) {
+            awaitMoment(folder);
+            source.primary().command("SET", "large", "x".repeat(25 << 20));
+
+            awaitMoment(folder);
+
+            assertThat(backup.err()).contains("does not fit into the heap");
+            assertThat(backup.end("TERM")).isZero();
+        }
+    }
+
+    /** A limit on the size of files stands for the full disk, since only root may make a small file system. */
+    @Test
+    void aBackupGoesOnAfterWritesHaveFailed() throws Exception {
+        Path folder = temp.resolve("backup");
+        try (LocalDeployment source = source();
+                LocalDeployment target = LocalRedis.standalone().start();
+                Child backup = Child.start(
+                        temp,
+                        Map.of(),
+                        "backup",
+                        "--from",
+                        source.uri() + SLOW,
+                        "--dir",
+                        folder.toString(),
+                        "--moment-every=2s")) {
+            awaitMoment(folder);
+            limitFiles(backup, "50000");
+            source.primary().command("APPEND", "key", "x".repeat(100_000));
+            await().atMost(BOUND).until(() -> backup.err().contains("cannot be written"));
+            limitFiles(backup, "unlimited");
+
+            awaitMoment(folder);
+
+            assertThat(Run.of("restore", folder.toString(), "--to", target.uri() + SLOW)
+                            .code())
+                    .isZero();
+            assertThat(target.primary().command("STRLEN", "key")).isEqualTo(100_000L);
+            await().atMost(BOUND).until(() -> !BackupState.of(folder).moments().isEmpty());
+        }
+    }
+
+    private static void limitFiles(Child child, String bytes) throws IOException, InterruptedException {
+        Process limit = new ProcessBuilder("prlimit", "--pid=" + child.pid(), "--fsize=" + bytes + ":").start();
+        assertThat(limit.waitFor()).isZero();
+    }
+
+    private static void awaitMoment(Path folder) {
+        Instant later = Instant.now().plusSeconds(1);
+        await().atMost(BOUND)
+                .until(() -> BackupState.find(folder)
+                        .flatMap(BackupState::latest)
+                        .filter(later::isBefore)
+                        .isPresent());
+    }
+}

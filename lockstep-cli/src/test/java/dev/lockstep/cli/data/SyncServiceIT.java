@@ -1,0 +1,141 @@
+package dev.lockstep.cli.data;
+
+import static org.assertj.core.api.Assertions.assertThat;
+import static org.awaitility.Awaitility.await;
+
+import dev.lockstep.cli.Child;
+import dev.lockstep.cli.Released;
+import dev.lockstep.cli.Run;
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalRedis;
+import java.net.InetAddress;
+import java.net.ServerSocket;
+import java.net.URI;
+import java.net.http.HttpClient;
+import java.net.http.HttpRequest;
+import java.net.http.HttpResponse;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.Map;
+import org.junit.jupiter.api.Tag;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+
+/** {@code sync} as a service: its HTTP server, its comparisons, its log, and its end. */
+@Tag("long")
+class SyncServiceIT {
+    private static final Duration BOUND = Duration.ofSeconds(90);
+    private static final String TOKEN = "0123456789abcdef";
+    private static final String SLOW = "?connectTimeout=5000ms";
+
+    @TempDir
+    private Path temp;
+
+    private final HttpClient http = HttpClient.newHttpClient();
+
+    private String get(URI server, String path) throws Exception {
+        HttpResponse<String> reply = http.send(
+                HttpRequest.newBuilder(server.resolve(path))
+                        .header("Authorization", "Bearer " + TOKEN)
+                        .build(),
+                HttpResponse.BodyHandlers.ofString());
+        return reply.statusCode() + " " + reply.body();
+    }
+
+    @Test
+    void aServiceReportsItselfFindsADifferenceAndSaysWhereItContinues() throws Exception {
+        try (LocalDeployment source = LocalRedis.standalone()
+                        .password("s3cret")
+                        .config("repl-diskless-sync-delay", "0")
+                        .start();
+                LocalDeployment target = LocalRedis.standalone().start()) {
+            source.primary().command("MSET", "key", "1", "excluded", "1");
+            String line = "sync --log --listen 0 --verify-every 1s --exclude excluded --spool " + temp + " --from "
+                    + source.uri() + SLOW + " --to " + target.uri() + SLOW;
+            try (Child child = Child.start(temp, Map.of("LOCKSTEP_TOKEN", TOKEN), line.split(" ", -1))) {
+                await().atMost(BOUND)
+                        .untilAsserted(() -> assertThat(child.err()).contains("Comparison: equal"));
+                URI server = URI.create(child.err().replaceFirst("(?s).*Listening on (\\S+).*", "$1"));
+                await().atMost(BOUND).until(() -> get(server, "readyz").startsWith("200"));
+                assertThat(get(server, "metrics"))
+                        .contains("lockstep_sync_lag_seconds ", "lockstep_verify_age_seconds ")
+                        .contains("lockstep_verify_different 0.0");
+
+                target.primary().command("SET", "stray", "1");
+                await().atMost(BOUND).untilAsserted(() -> {
+                    String copy = get(server, "api/v1/copy");
+                    assertThat(copy)
+                            .contains("\"phase\":\"live\"", "\"verdict\":\"different\"", "\"example\":\"stray\"")
+                            .doesNotContain("s3cret");
+                    Released.holds(
+                            "sync-copy",
+                            copy.substring("200 ".length()),
+                            "keysPerSecond",
+                            "commandsPerSecond",
+                            "secondsLeft");
+                });
+                String metrics = get(server, "metrics");
+                assertThat(metrics)
+                        .contains("lockstep_verify_different 1.0")
+                        .doesNotContainPattern("(?m)^# HELP \\w+ *$");
+                Released.hasMeters("sync-meters", metrics.substring("200 ".length()));
+
+                assertThat(child.end("TERM")).isZero();
+                assertThat(child.line()).isNull();
+                assertThat(child.err())
+                        .contains("WARN  Comparison: different", "up to replication offset", "Stopped. To continue")
+                        .doesNotContain("s3cret");
+                assertThat(child.err().lines().filter(logged -> !logged.startsWith("SLF4J")))
+                        .allMatch(logged -> logged.matches("\\d{4}-\\S+T\\S+ (INFO |WARN ) \\S.*"));
+            }
+        }
+    }
+
+    @Test
+    void aTargetThatIsNotReadyEndsTheStartWithTheCodeAfterWhichSystemdTriesAgain() throws Exception {
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                LocalDeployment target = LocalRedis.standalone()
+                        .config("min-replicas-to-write", "1")
+                        .start()) {
+            String spool = temp.resolve("spool").toString();
+            String from = source.uri() + SLOW;
+            String to = target.uri() + SLOW;
+            Run run = Run.of("sync", "--spool", spool, "--from", from, "--to", to);
+            assertThat(run.err()).contains("NOREPLICAS");
+            assertThat(run.code()).as("as released").isEqualTo(1);
+
+            try (Child service =
+                    Child.start(temp, Map.of(), "sync", "--log", "--spool", spool, "--from", from, "--to", to)) {
+                assertThat(service.end()).isEqualTo(4);
+                assertThat(service.err()).contains("NOREPLICAS");
+            }
+        }
+    }
+
+    @Test
+    void aStopWhileItConnectsIsLoggedToo() throws Exception {
+        try (ServerSocket silent = new ServerSocket(0, 50, InetAddress.getLoopbackAddress())) {
+            String uri = "redis://127.0.0.1:" + silent.getLocalPort() + "?connectTimeout=60000ms";
+            try (Child child = Child.start(temp, Map.of(), "sync", "--log", "--from", uri, "--to", uri)) {
+                await().atMost(BOUND).until(() -> child.err().contains("Copying from"));
+                assertThat(child.end("TERM")).isZero();
+                assertThat(child.err().lines()).last().asString().contains("Stopped before the copy began");
+            }
+        }
+    }
+
+    @Test
+    void anUnfitAddressIsRefusedBeforeAnyServerIsAsked() throws Exception {
+        try (ServerSocket taken = new ServerSocket(0, 1, InetAddress.getLoopbackAddress())) {
+            // This source would never answer.
+            String uri = "redis://127.0.0.1:" + taken.getLocalPort();
+            String line = "sync --from " + uri + " --to " + uri + " --listen ";
+            Run busy = Run.of((line + taken.getLocalPort()).split(" ", -1));
+            assertThat(busy.code()).isEqualTo(1);
+            assertThat(busy.err()).contains("Cannot listen on");
+            Run malformed = Run.of((line + "port").split(" ", -1));
+            assertThat(malformed.code()).isEqualTo(2);
+            assertThat(malformed.err()).contains("is no address to listen on");
+        }
+    }
+}

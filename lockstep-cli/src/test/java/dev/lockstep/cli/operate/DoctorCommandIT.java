@@ -1,0 +1,53 @@
+package dev.lockstep.cli.operate;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.lockstep.cli.Released;
+import dev.lockstep.cli.Run;
+import dev.lockstep.local.LocalDeployment;
+import dev.lockstep.local.LocalRedis;
+import java.io.IOException;
+import org.junit.jupiter.api.Test;
+import tools.jackson.databind.JsonNode;
+import tools.jackson.databind.json.JsonMapper;
+
+class DoctorCommandIT {
+
+    @Test
+    void each_finding_has_its_cure_and_the_exit_code_says_how_bad_it_is() throws IOException {
+        try (LocalDeployment group = LocalRedis.sentinel().password("s3cret").start()) {
+            Run well = Run.of("doctor", group.uri());
+            assertThat(well.out())
+                    .startsWith(group.maskedUri())
+                    .contains("6 servers answered: 0 errors, 0 warnings", "NOTE  loss-now")
+                    .doesNotContain("s3cret", "Not checked");
+            assertThat(well.code()).isZero();
+            assertThat(Run.of("doctor", "--fail-on", "note", group.uri()).code())
+                    .isEqualTo(3);
+
+            group.replicas().get(0).command("CONFIG", "SET", "masterauth", "other");
+            Run ill = Run.of("doctor", "--json", group.uri());
+            assertThat(ill.code()).isEqualTo(3);
+            JsonNode finding = JsonMapper.shared().readTree(ill.out()).at("/deployments/0/findings/0");
+            assertThat(finding.at("/code").asString()).isEqualTo("passwords-differ");
+            assertThat(finding.at("/severity").asString()).isEqualTo("ERROR");
+            Released.holds("doctor", ill);
+
+            Run accepted =
+                    Run.of("doctor", "shop=" + group.uri(), "--accept", "shop=passwords-differ until 2999-01-01");
+            assertThat(accepted.code()).isZero();
+            assertThat(accepted.out())
+                    .contains("Accepted:", "shop: passwords-differ at ", "until 2999-01-02T00:00:00Z");
+            assertThat(Run.of("doctor", group.uri(), "--accept", "shop=passwords-differ")
+                            .err())
+                    .contains("Expected one of: mymaster");
+        }
+    }
+
+    @Test
+    void where_nobody_answers_it_says_so_and_ends_as_others_do() {
+        Run run = Run.of("doctor", "redis://127.0.0.1:1?timeout=3s");
+        assertThat(run.code()).isEqualTo(4);
+        assertThat(run.out()).contains("ERROR  no-primary");
+    }
+}

@@ -1,0 +1,133 @@
+package dev.lockstep.cli.operate;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import dev.lockstep.cli.data.PreflightSample;
+import dev.lockstep.cli.shared.Color;
+import dev.lockstep.cli.shared.Failures;
+import dev.lockstep.cli.shared.Output;
+import dev.lockstep.doctor.Finding;
+import dev.lockstep.doctor.NotChecked;
+import dev.lockstep.doctor.Report;
+import dev.lockstep.doctor.Severity;
+import dev.lockstep.doctor.Snapshot;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.RedisCli;
+import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.ShellText;
+import dev.lockstep.topology.SlotRange;
+import dev.lockstep.topology.Topology;
+import java.io.IOException;
+import java.io.PrintWriter;
+import java.io.StringWriter;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Instant;
+import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.MethodSource;
+
+/** Whole reports in real shells, with texts of servers that a shell would act on. Only the commands run. */
+class PastedReportsIT {
+
+    private static final List<String> AWKWARD = List.of(
+            "touch made",
+            "a; touch made",
+            "a | touch made",
+            "a & touch made",
+            "a > made",
+            "`touch made`",
+            "$(touch made)",
+            "it's; touch made",
+            "a \"b; touch made",
+            "a\\",
+            "a !! 'b'  =c",
+            "a\ntouch made",
+            "a\u0015touch made",
+            ".(e:touch made:)",
+            "键; touch made");
+
+    /** Stands for the program, and notes each of its arguments. */
+    private static final String CLIENT = "lockstep() { printf '%s\\n' \"$@\" >>ran; }\n";
+
+    @TempDir
+    Path folder;
+
+    /** Only an interactive zsh has no comments. Without a session of its own it would read from the terminal. */
+    static Stream<List<String>> shells() {
+        String zsh = System.getProperty("lockstep.zsh-bin", "");
+        return Stream.of(
+                        List.of("sh"),
+                        List.of("bash", "-H", "-o", "history"),
+                        List.of("setsid", "-w", zsh, "-f", "-i", "+Z"))
+                .limit(zsh.isEmpty() ? 2 : 3);
+    }
+
+    /** Returns the arguments of what ran, after a check that no file was made. */
+    private List<String> paste(List<String> shell, String text) throws IOException, InterruptedException {
+        Path ran = Files.writeString(folder.resolve("ran"), "");
+        Path typed = Files.writeString(folder.resolve("typed"), CLIENT + text + "\n");
+        ProcessBuilder builder = new ProcessBuilder(shell)
+                .directory(folder.toFile())
+                .redirectInput(typed.toFile())
+                .redirectErrorStream(true)
+                .redirectOutput(ProcessBuilder.Redirect.DISCARD);
+        builder.environment().put("HISTFILE", "/dev/null");
+        builder.start().waitFor();
+        try (Stream<Path> files = Files.list(folder)) {
+            assertThat(files).as(text).containsExactlyInAnyOrder(ran, typed);
+        }
+        return Files.readAllLines(ran);
+    }
+
+    private static String printed(String told) {
+        String decision = ShellText.decision("lockstep a; lockstep " + RedisCli.quoted(told) + " | lockstep b");
+        Finding finding = new Finding(
+                "code", Severity.ERROR, told, null, null, told, told, told + "\n" + decision + "\nlockstep safe");
+        StringWriter text = new StringWriter();
+        Output output = new Output(new PrintWriter(text), new PrintWriter(text), Color.NEVER);
+        List<NotChecked> unchecked = List.of(new NotChecked("code", "a:1", told));
+        output.lines(DoctorText.lines(new Report("redis://a?b=1&c=2", 1, List.of(finding), unchecked)));
+        output.line(
+                "lockstep: " + Failures.pastable("Refused: " + told + ":\n  " + decision + "\nNothing was changed"));
+        PreflightSample.print(told, output);
+        Deployment deployment = Deployment.parse("redis://a", Map.of());
+        Topology topology = new Topology(1, List.of(new Shard("a:1", List.of(SlotRange.ALL), 1, null, List.of())));
+        output.lines(StatusText.lines(DeploymentStatus.of(
+                "redis://a", deployment, new Snapshot(Instant.EPOCH, topology, List.of(), List.of(finding)), null)));
+        return text.toString();
+    }
+
+    @ParameterizedTest
+    @MethodSource("shells")
+    void no_sentence_and_no_decision_runs(List<String> shell) throws Exception {
+        String all = AWKWARD.stream().map(PastedReportsIT::printed).collect(Collectors.joining());
+        assertThat(paste(shell, all)).hasSameSizeAs(AWKWARD).containsOnly("safe");
+    }
+
+    @ParameterizedTest
+    @MethodSource("shells")
+    void a_decision_does_not_run_behind_an_open_quote(List<String> shell) throws Exception {
+        String decision = ShellText.decision("lockstep 'a; lockstep b;' \"c; lockstep d;\"; lockstep e");
+        for (String quote : List.of("'", "\"")) {
+            assertThat(paste(shell, ": it" + quote + "s\n" + decision + "\n: it" + quote + "s"))
+                    .isEmpty();
+        }
+    }
+
+    @ParameterizedTest
+    @MethodSource("shells")
+    void without_its_mark_a_decision_is_its_command(List<String> shell) throws Exception {
+        List<String> words =
+                AWKWARD.stream().filter(word -> !word.contains("\n")).toList();
+        String all = words.stream()
+                .map(word -> ShellText.decision("true && lockstep " + RedisCli.quoted(word))
+                        .substring(2))
+                .collect(Collectors.joining("\n"));
+        assertThat(paste(shell, all)).isEqualTo(words);
+    }
+}

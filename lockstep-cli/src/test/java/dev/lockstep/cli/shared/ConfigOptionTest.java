@@ -1,0 +1,201 @@
+package dev.lockstep.cli.shared;
+
+import static org.assertj.core.api.Assertions.assertThat;
+
+import ch.qos.logback.classic.Logger;
+import ch.qos.logback.classic.spi.ILoggingEvent;
+import ch.qos.logback.core.read.ListAppender;
+import dev.lockstep.cli.Main;
+import dev.lockstep.cli.Run;
+import java.io.IOException;
+import java.nio.charset.Charset;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.List;
+import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.io.TempDir;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
+import org.junit.jupiter.params.provider.ValueSource;
+import org.slf4j.LoggerFactory;
+import picocli.CommandLine.ParseResult;
+
+/** Options from a file. */
+class ConfigOptionTest {
+    private static final String PAIR = "from: redis://:s3cret@127.0.0.1:1\nto: redis://127.0.0.1:2\n";
+
+    @TempDir
+    private Path temp;
+
+    private String file(String text) throws IOException {
+        return Files.writeString(temp.resolve("a.yaml"), text).toString();
+    }
+
+    private static ParseResult parse(String... args) {
+        return Main.commandLine().parseArgs(args).subcommand();
+    }
+
+    private static List<String> values(ParseResult parsed, String option) {
+        return parsed.matchedOption(option).stringValues();
+    }
+
+    @Test
+    void theCommandLineWinsWhereverItStands() throws IOException {
+        String file = file(PAIR + "rate: 5\nhold: 20s\ninclude: [a, b]\nexclude: ['*x', 010]\nlog: yes\njson: false\n");
+        ParseResult parsed = parse("sync", "--rate", "7", "--config", file, "--match=c", "--hold", "30s");
+        assertThat(values(parsed, "--rate")).containsExactly("7");
+        assertThat(values(parsed, "--include")).containsExactly("c");
+        assertThat(values(parsed, "--exclude")).containsExactly("*x", "010");
+        assertThat(parsed.matchedOptionValue("--hold", Duration.ZERO)).hasSeconds(30);
+        assertThat(parsed.hasMatchedOption("--log")).isTrue();
+        assertThat(parsed.hasMatchedOption("--json")).isFalse();
+    }
+
+    @Test
+    void theDeploymentsOfWatchHaveAKey() throws IOException {
+        String file = file("deployments:\n  - a=redis://a\n  - redis://b\n");
+        assertThat(parse("watch", "--config=" + file, "--listen", "0")
+                        .matchedPositional(0)
+                        .stringValues())
+                .containsExactly("a=redis://a", "redis://b");
+        assertThat(parse("watch", "--config", file, "redis://c")
+                        .matchedPositional(0)
+                        .stringValues())
+                .containsExactly("redis://c");
+        assertThat(parse("watch", "redis://c", "--config", file)
+                        .matchedPositional(0)
+                        .stringValues())
+                .containsExactly("redis://c");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"UTF-8", "UTF-16LE", "UTF-16BE"})
+    void aFileMayBeSavedInAnotherWay(String encoding) throws IOException {
+        String text = "\uFEFF" + (PAIR + "\"Copy_Name\": \"é\"\n").replace("\n", "\r\n");
+        Path file = Files.writeString(temp.resolve("b.yaml"), text, Charset.forName(encoding));
+        assertThat(values(parse("sync", "--config", file.toString()), "--copy-name"))
+                .containsExactly("é");
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            lisen: 1             | lisen is no option. Did you mean listen?
+            config: other.yaml   | config is no option
+            to: redis://b        | to is given twice
+            rate: [1, 2]         | rate has a list
+            rate: fast           | rate is wrong
+            rate:                | rate has no value
+            log: s3cret          | log is a switch
+            include: {a: s3cret} | include has a nested value
+            include: a: s3cret   | this is not one YAML document
+            listen:9641          | this is not one YAML document
+            existing: no         | existing is wrong: expected one of [REPLACE, FAIL, WIPE, KEEP]
+            verify-rate: 1e3     | verify-rate is wrong: '1e3' is not a whole number
+            databases: [0, x]    | databases is wrong: 'x' is not a whole number
+            exclude: a:*, b:*    | exclude seems to have several values in one
+            exclude: a:*,b:*     | exclude seems to have several values in one
+            exclude: [a:* b:*]   | exclude seems to have several values in one
+            databases: 0、1      | databases is wrong
+            exclude: “a:*”       | exclude begins with a typographic quote
+            exclude: "\\xff*"     | exclude has \\x in double quotes
+            """)
+    void aMistakeIsNamedWithItsLineAndNoSecret(String line, String message) throws IOException {
+        String file = file(PAIR + line + "\n");
+        Run run = Run.of("sync", "--config", file);
+        assertThat(run.code()).isEqualTo(2);
+        assertThat(run.err()).contains(file + ", line 3: " + message).doesNotContain("s3cret");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"\n  a:*\n  b:*", "\n  -a:*\n  -b:*", " |\n  a:*\n  b:*"})
+    void linesThatAreNoListAreNotTakenForOnePattern(String lines) throws IOException {
+        assertThat(Run.of("sync", "--config", file(PAIR + "exclude:" + lines + "\n"))
+                        .err())
+                .contains("line 3: exclude seems to have several values in one");
+    }
+
+    @ParameterizedTest
+    @ValueSource(
+            strings = {
+                "exclude:\t'a, b'\t# why",
+                "\t\nexclude:\n\t-\t'a, b'\t",
+                "databases: 0,1\nexclude: \"a, b\"",
+                "copy-name: >\n  name\nexclude: ['a, b']"
+            })
+    void tabsAndLineEndsAroundAValueAreNoPartOfIt(String lines) throws IOException {
+        ParseResult parsed = parse("sync", "--config", file(PAIR + lines + "\n"));
+        assertThat(values(parsed, "--exclude")).containsExactly("a, b");
+        assertThat(parsed.matchedOptionValue("--copy-name", "name")).isEqualTo("name");
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', quoteCharacter = '"', textBlock = """
+            deployments: [shop: redis://:s3cret@a] | in a list such as ['NAME=URI']
+            backup: {nightly: s3cret}              | in a list such as ['NAME=FOLDER']
+            copy: ['s3cret'，'b']                  | Line 1 has the full-width sign ，
+            listen：9640                           | Line 1 has the full-width sign ：
+            """)
+    void aMistakeInTheFileOfWatchGetsTheRightForm(String line, String message) throws IOException {
+        Run run = Run.of("watch", "--config", file(line + "\n"));
+        assertThat(run.code()).isEqualTo(2);
+        assertThat(run.err()).contains(message).doesNotContain("s3cret");
+    }
+
+    @ParameterizedTest
+    @CsvSource(delimiter = '|', textBlock = """
+            exclude | a:*，b:*     | line 3: exclude has a full-width comma
+            spool   | $STATE/spool | only a shell expands $STATE
+            spool   | ~other/spool | only a shell expands ~other
+            """)
+    void aDoubtfulValueIsTakenAsItIsWithAWarning(String key, String value, String warning) throws IOException {
+        Logger logger = (Logger) LoggerFactory.getLogger("dev.lockstep");
+        ListAppender<ILoggingEvent> log = new ListAppender<>();
+        log.start();
+        logger.addAppender(log);
+        try {
+            ParseResult parsed = parse("sync", "--config", file(PAIR + key + ": " + value + "\n"));
+            assertThat(values(parsed, "--" + key)).containsExactly(value);
+        } finally {
+            logger.detachAppender(log);
+        }
+        assertThat(log.list).extracting(ILoggingEvent::getFormattedMessage).anyMatch(line -> line.contains(warning));
+    }
+
+    @Test
+    void aTildeIsTheHomeInTheFileAndAfterAnOption() throws IOException {
+        ParseResult parsed = parse("watch", "--config", file("history: ~/history\n"), "--token-file=~/token");
+        assertThat(parsed.matchedOptionValue("--history", temp)).isAbsolute().hasFileName("history");
+        assertThat(parsed.matchedOptionValue("--token-file", temp)).isAbsolute().hasFileName("token");
+    }
+
+    @Test
+    void aFileThatIsMissingOrEmptyOrNotTheOnlyOneIsRefused() throws IOException {
+        assertThat(Run.of("sync", "--config", temp + "/none").err()).contains("there is no such file");
+        assertThat(Run.of("sync", "--config", file("# nothing\n")).err()).contains("is empty");
+        assertThat(Run.of("sync", "--config", file(PAIR), "--config", file(PAIR))
+                        .err())
+                .contains("given twice");
+    }
+
+    @ParameterizedTest
+    @ValueSource(strings = {"sync", "backup", "watch"})
+    void theFileInAManifestCanBeRead(String command) throws IOException {
+        String options = Files.readString(Path.of("../deploy/kubernetes", command + ".yaml"))
+                .replaceFirst("(?s).*?yaml: \\|\n(.*?)---.*", "$1")
+                .replaceAll("\\?passwordFile=[^']*", "");
+        assertThat(parse(command, "--config", file(options)).matchedOptions()).hasSizeGreaterThan(2);
+    }
+
+    @Test
+    void theExamplesCanBeRead() {
+        assertThat(parse("sync", "--config", "../deploy/systemd/sync-example.yaml")
+                        .matchedOptions())
+                .isNotEmpty();
+        assertThat(parse("backup", "--config", "../deploy/systemd/backup-example.yaml")
+                        .hasMatchedOption("--dir"))
+                .isTrue();
+        assertThat(parse("watch", "--config", "../deploy/systemd/watch.yaml").matchedPositionals())
+                .isNotEmpty();
+    }
+}
