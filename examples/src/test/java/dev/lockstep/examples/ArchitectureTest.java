@@ -138,6 +138,17 @@ class ArchitectureTest {
                     .dependOnClassesThat(resideInAnyPackage("tools.jackson..", "com.fasterxml.."))
                     .check(CODE);
         });
+        rules.put(
+                "In `cli`, the groups of commands `data`, `operate` and `drill` use only themselves and `shared`, which uses none of them.",
+                () -> {
+                    for (String group : List.of("cli.data", "cli.operate", "cli.drill", "cli.shared")) {
+                        noClasses()
+                                .that(are(group))
+                                .should()
+                                .dependOnClassesThat(are("cli").and(modulesOtherThan(group, "cli.shared")))
+                                .check(CODE);
+                    }
+                });
         rules.put("`watch` knows `doctor` and `topology`, and no other module. No other module serves HTTP.", () -> {
             noClasses()
                     .that(are("watch"))
