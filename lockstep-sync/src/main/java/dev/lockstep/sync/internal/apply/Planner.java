@@ -119,7 +119,7 @@ public final class Planner {
                 }
                 SelectionDecision.Left left = SelectionDecision.of(unit.command(i), database, selection);
                 if (left.refusal() != null) {
-                    throw stop(left.refusal());
+                    throw stop(left.refusal(), "");
                 }
                 if (left.words() != null) {
                     mayFindIt = left.mayFindIt();
@@ -240,13 +240,13 @@ public final class Planner {
         @Override
         public void visit(Effect.Unknown unknown) throws RetryLaterException, InterruptedException {
             if (!others.take(database, unknown.words())) {
-                throw stop(unknown.reason());
+                throw stop(unknown.reason(), "");
             }
         }
 
         @Override
         public void visit(Effect.Refused refused) {
-            throw stop(refused.reason());
+            throw stop(refused.reason(), refused.resumable() ? ". The copy then continues from here" : "");
         }
 
         private void cross(Effect.Across effect) {
@@ -261,9 +261,9 @@ public final class Planner {
             }
         }
 
-        private OperatorNeededException stop(String reason) {
+        private OperatorNeededException stop(String reason, String afterwards) {
             return new StreamStopsException(
-                    "The copy stops before offset " + unit.to() + " of the source's stream: " + reason,
+                    "The copy stops before offset " + unit.to() + " of the source's stream: " + reason + afterwards,
                     unit.to(),
                     reason);
         }

@@ -44,8 +44,7 @@ public final class AllowedLosses {
             case RELEASED_ENTRIES, DUPLICATE_IDS -> "a stream";
         };
         return command.words() + " writes the " + key + ", " + type + ", and the target cannot hold " + loss.what()
-                + ". Start again with --lose " + loss.word() + ", or with --exclude and a pattern for the key."
-                + " The copy then continues from here";
+                + ". Start again with --lose " + loss.word() + ", or with --exclude and a pattern for the key";
     }
 
     /**

@@ -338,8 +338,13 @@ public sealed interface Effect {
      * A command that cannot be applied, so the copy stops before it.
      *
      * @param reason the command's name, the problem and the remedy, without any argument
+     * @param resumable whether a copy that is started again with the remedy continues at this command, without a new full copy
      */
-    record Refused(String reason) implements Effect {
+    record Refused(String reason, boolean resumable) implements Effect {
+        public Refused(String reason) {
+            this(reason, false);
+        }
+
         @Override
         public void accept(Visitor visitor) {
             visitor.visit(this);

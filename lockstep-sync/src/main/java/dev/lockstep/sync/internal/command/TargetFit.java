@@ -164,9 +164,11 @@ public final class TargetFit {
         private @Nullable Effect ofType(String type) {
             return target.knows(command)
                     ? null
-                    : new Effect.Refused(command.words() + " writes the " + key() + ", " + type
-                            + ", and the target does not have that type. Start again with --exclude and a pattern"
-                            + " for the key. The copy then continues from here");
+                    : new Effect.Refused(
+                            command.words() + " writes the " + key() + ", " + type
+                                    + ", and the target does not have that type. Start again with --exclude and a pattern"
+                                    + " for the key",
+                            true);
         }
 
         private Effect withoutBlessing() {
@@ -191,7 +193,7 @@ public final class TargetFit {
         }
 
         private Effect losing(Loss loss, Effect rest) {
-            return losses.accept(loss) ? rest : new Effect.Refused(AllowedLosses.refusal(command, key(), loss));
+            return losses.accept(loss) ? rest : new Effect.Refused(AllowedLosses.refusal(command, key(), loss), true);
         }
 
         private Effect readAgain() {

@@ -153,7 +153,7 @@ public final class SoundData implements AutoCloseable {
                 }
                 snapshotIsWhole = true;
             } catch (OperatorNeededException e) {
-                damaged(part, end, splitter.describe(e));
+                damaged(part, end, e.reason());
             } catch (SlotsMovedException e) {
                 throw new OperatorNeededException(
                         part.path() + " was saved while whole slots were on their way to its server. Save it again", e);

@@ -55,7 +55,6 @@ final class CommandWalk {
 
     static OperatorNeededException stop(SoundFile file, long at, @Nullable String why) {
         return new OperatorNeededException(
-                "The command after byte " + at + " of " + file.file().path() + " cannot be loaded: "
-                        + String.valueOf(why).replace(". The copy then continues from here", ""));
+                "The command after byte " + at + " of " + file.file().path() + " cannot be loaded: " + why);
     }
 }

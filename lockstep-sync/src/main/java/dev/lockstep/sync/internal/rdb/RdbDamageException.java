@@ -12,10 +12,11 @@ public final class RdbDamageException extends RuntimeException {
 
     /** The failure for the user, with its place in the snapshot. */
     OperatorNeededException in(String place) {
+        String reason = getMessage() + ", " + place;
         return new OperatorNeededException(
-                "The snapshot is cut short or damaged: " + getMessage() + ", " + place
-                        + ". Start the copy again; if it ends"
+                "The snapshot is cut short or damaged: " + reason + ". Start the copy again; if it ends"
                         + " at the same place, check the source's snapshot with redis-check-rdb.",
+                reason,
                 this);
     }
 }

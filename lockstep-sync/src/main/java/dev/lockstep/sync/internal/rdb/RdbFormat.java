@@ -38,9 +38,10 @@ public record RdbFormat(int version) {
                             + " snapshot without compressing the whole file.");
         }
         if (!magic.matches("REDIS[0-9]{4}|VALKEY[0-9]{3}")) {
-            throw new OperatorNeededException("The snapshot begins with '" + KeyText.brief(data, from, MAGIC)
-                    + "'; expected REDIS or VALKEY and a version. What arrived is not a snapshot:"
-                    + " check the source's address.");
+            String seen = "The snapshot begins with '" + KeyText.brief(data, from, MAGIC)
+                    + "'; expected REDIS or VALKEY and a version.";
+            throw new OperatorNeededException(
+                    seen + " What arrived is not a snapshot: check the source's address.", seen, null);
         }
         int version = Integer.parseInt(magic.replaceAll("[A-Z]", ""));
         // A later version may hold only known types. If not, the copy stops at the unknown type, and names it.

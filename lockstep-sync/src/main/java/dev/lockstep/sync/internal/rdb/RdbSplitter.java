@@ -101,15 +101,6 @@ public final class RdbSplitter {
         }
     }
 
-    /** What was seen when {@link #next} threw this, without the advice for a living source. */
-    public String describe(OperatorNeededException failure) {
-        return failure.getCause() instanceof RdbDamageException damage
-                ? damage.getMessage() + ", " + place()
-                : String.valueOf(failure.getMessage())
-                        .replaceFirst("^The snapshot cannot be copied beyond ", "at ")
-                        .replaceFirst(" What arrived is not a snapshot.*", "");
-    }
-
     /** Describes the cursor's position by the nearest key. */
     private String place() {
         if (value.isOpen() && value.type() == RdbType.FUNCTION) {
@@ -192,8 +183,8 @@ public final class RdbSplitter {
                 place += " and before one that cannot be read";
             }
         }
-        return new OperatorNeededException(
-                "The snapshot cannot be copied beyond byte " + at + ", " + place + ": there stands " + why);
+        String seen = "byte " + at + ", " + place + ": there stands " + why;
+        return new OperatorNeededException("The snapshot cannot be copied beyond " + seen, "at " + seen, null);
     }
 
     private void readKey() throws IOException, InterruptedException {
@@ -250,12 +241,15 @@ public final class RdbSplitter {
         long at = window.position();
         long written = window.eight();
         if (checked && written != 0 && written != sum) {
+            RdbDamageException damage =
+                    new RdbDamageException("the checksum at its end does not match, so any value may be wrong");
             throw new OperatorNeededException(
                     "The snapshot's checksum at byte " + at + " is " + Long.toHexString(written)
                             + ", but the bytes before it give " + Long.toHexString(sum)
                             + ": they were damaged on their way or on"
                             + " disk. What was copied of them cannot be trusted; start the copy again.",
-                    new RdbDamageException("the checksum at its end does not match, so any value may be wrong"));
+                    damage.getMessage() + ", " + place(),
+                    damage);
         }
     }
 

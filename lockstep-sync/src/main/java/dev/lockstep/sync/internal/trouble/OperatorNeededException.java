@@ -9,11 +9,24 @@ import org.jspecify.annotations.Nullable;
 public sealed class OperatorNeededException extends RuntimeException
         permits SourceLostDataException, StreamStopsException {
 
+    private final String reason;
+
     public OperatorNeededException(String message) {
-        super(message);
+        this(message, null);
     }
 
     public OperatorNeededException(String message, @Nullable Throwable cause) {
+        this(message, message, cause);
+    }
+
+    /** @param reason see {@link #reason} */
+    public OperatorNeededException(String message, String reason, @Nullable Throwable cause) {
         super(message, cause);
+        this.reason = reason;
+    }
+
+    /** What also holds for a file: the message without the place in a source's stream, and without advice for a running source. */
+    public String reason() {
+        return reason;
     }
 }

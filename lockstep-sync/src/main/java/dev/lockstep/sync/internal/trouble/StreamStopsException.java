@@ -4,20 +4,13 @@ package dev.lockstep.sync.internal.trouble;
 public final class StreamStopsException extends OperatorNeededException {
 
     private final long offset;
-    private final String reason;
 
-    /** @param reason the part of the message that also holds for a file */
     public StreamStopsException(String message, long offset, String reason) {
-        super(message);
+        super(message, reason, null);
         this.offset = offset;
-        this.reason = reason;
     }
 
     public long offset() {
         return offset;
-    }
-
-    public String reason() {
-        return reason;
     }
 }

@@ -5,6 +5,7 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.lockstep.sync.internal.command.AllowedLosses;
 import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.command.TargetFit;
 import dev.lockstep.sync.internal.command.TargetShape;
@@ -44,6 +45,17 @@ class PlannerTest {
                 .map(applied -> applied.database() + " " + applied.words().text(0) + " "
                         + applied.words().text(1))
                 .toList();
+    }
+
+    @Test
+    void onlyTheMessageOfACopySaysThatItContinuesAfterTheRemedy() {
+        TargetShape withoutArrays = new TargetShape(false, 16, Set.of(ReplicatedCommand.ARSET));
+
+        assertThatThrownBy(() -> plan(planner(withoutArrays), unit(0, CommandWords.of("ARSET", "a", "0", "v"))))
+                .hasMessageEndingWith("a pattern for the key. The copy then continues from here")
+                .isInstanceOfSatisfying(
+                        OperatorNeededException.class,
+                        e -> assertThat(e.reason()).endsWith("a pattern for the key"));
     }
 
     @Test

@@ -3,6 +3,7 @@ package dev.lockstep.sync.internal.rdb;
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
+import static org.assertj.core.api.Assertions.catchThrowableOfType;
 
 import dev.lockstep.sync.internal.rdb.RdbSplitter.Item;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
@@ -407,6 +408,27 @@ class RdbSplitterTest {
                 .hasMessageContaining("start the copy again");
         walk(new RdbSplitter(new HeldSnapshot(bad), WINDOW, false));
         walk(splitter(new RdbSamples(1, 3, 5).snapshot(new RdbFormat(12), false)));
+    }
+
+    @Test
+    void theReasonOfAFailureHasNoAdviceForARunningSource() {
+        byte[] good = RdbBytes.of("REDIS0012").set("a", "1").end();
+        byte[] badChecksum = good.clone();
+        badChecksum[good.length - 1] ^= 1;
+
+        assertThat(reason("HTTP/1.1 200 OK".getBytes(UTF_8)))
+                .isEqualTo("The snapshot begins with 'HTTP/1.1 '; expected REDIS or VALKEY and a version.");
+        assertThat(reason(Arrays.copyOf(good, 9))).isEqualTo("the snapshot ends at byte 9, before the first key");
+        assertThat(reason(RdbBytes.of("REDIS0012").octets(243).end()))
+                .startsWith("at byte 9, before the first key: there stands byte 243");
+        assertThat(reason(badChecksum))
+                .isEqualTo(
+                        "the checksum at its end does not match, so any value may be wrong, after the key 'a' (database 0)");
+    }
+
+    private String reason(byte[] snapshot) {
+        return catchThrowableOfType(OperatorNeededException.class, () -> walk(splitter(snapshot)))
+                .reason();
     }
 
     @Test
