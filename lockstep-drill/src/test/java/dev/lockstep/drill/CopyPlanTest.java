@@ -42,6 +42,20 @@ class CopyPlanTest {
     }
 
     @Test
+    void whatManySeedsDoWithTheUsualFaultsDoesNotChange() {
+        assertThat(ScheduleText.checksum(seed -> text(CopyPlan.of(CopyDrillSettings.random(seed)))))
+                .as(ScheduleText.WHY_PINNED)
+                .isEqualTo(33422489);
+    }
+
+    private static List<String> text(CopyPlan plan) {
+        return plan.strikes().stream()
+                .map(strike -> plan.source() + " " + plan.target() + " " + strike.fault() + " " + strike.moment() + " "
+                        + strike.lasting() + " " + strike.pick())
+                .toList();
+    }
+
+    @Test
     void killsTheCopierHalfOfTheTimeInTheFullCopyAndThereFirst() {
         for (long seed = 0; seed < 50; seed++) {
             assertThat(plan(seed, CopyFault.KILL_COPIER).strikes())
