@@ -9,6 +9,7 @@ import dev.lockstep.topology.SlotTable;
 import dev.lockstep.topology.TopologyWatcher;
 import dev.lockstep.topology.internal.AdminConnection;
 import dev.lockstep.topology.internal.Causes;
+import dev.lockstep.topology.internal.ErrorCode;
 import dev.lockstep.topology.internal.ErrorReplies;
 import dev.lockstep.topology.internal.InfoText;
 import io.lettuce.core.api.StatefulRedisConnection;
@@ -99,13 +100,15 @@ final class Asker {
     }
 
     private static String textOf(Question question, Throwable failure) {
-        String refusal = AdminConnection.errorReply(failure);
+        String refusal = ErrorReplies.of(failure);
         if (ErrorReplies.isNotOffered(refusal)) {
             return NOT_OFFERED + question.command() + ": " + refusal;
         }
         return refusal == null
                 ? text(failure)
-                : refusal.startsWith("NOPERM") ? "its user lacks the permission " + question.right : refusal;
+                : ErrorCode.of(refusal) == ErrorCode.NOPERM
+                        ? "its user lacks the permission " + question.right
+                        : refusal;
     }
 
     private static String text(Throwable failure) {
@@ -284,8 +287,8 @@ final class Asker {
                 sentinel -> AdminConnection.dispatch(sentinel, new StatusOutput<>(UTF8), "SENTINEL", "CKQUORUM", group)
                         .thenApply(yes -> "")
                         .exceptionallyCompose(failure -> {
-                            String words = AdminConnection.errorReply(failure);
-                            return words != null && words.startsWith("NOQUORUM")
+                            String words = ErrorReplies.of(failure);
+                            return words != null && ErrorCode.of(words) == ErrorCode.NOQUORUM
                                     ? CompletableFuture.completedFuture(words)
                                     : CompletableFuture.failedFuture(failure); // which says nothing about the quorum
                         }));

@@ -1,6 +1,7 @@
 package dev.lockstep.doctor;
 
 import dev.lockstep.topology.internal.InfoText;
+import dev.lockstep.topology.internal.ServerVersion;
 import java.util.Map;
 
 /** Names and values from a server's reply, such as its {@code INFO} or its settings. A name that it does not know has no value. */
@@ -10,6 +11,11 @@ record Fields(Map<String, String> values) {
 
     static Fields ofInfo(String text) {
         return new Fields(new InfoText(text).fields());
+    }
+
+    /** The version that an {@code INFO} reports. */
+    ServerVersion version() {
+        return ServerVersion.of(values);
     }
 
     String text(String name) {

@@ -1,5 +1,6 @@
 package dev.lockstep.doctor;
 
+import dev.lockstep.topology.internal.ServerVersion;
 import java.util.List;
 import java.util.function.Predicate;
 
@@ -13,7 +14,7 @@ import java.util.function.Predicate;
  * @param sentinels whether the bug affects sentinels
  * @param what happens, in one sentence
  */
-record KnownBug(Release fixedIn, Severity severity, Predicate<Server> shows, boolean sentinels, String what) {
+record KnownBug(ServerVersion fixedIn, Severity severity, Predicate<Server> shows, boolean sentinels, String what) {
 
     private static final String TRUNCATED =
             "If it dies while it writes a transaction to its file, writes after the restart may be lost in the next one";
@@ -28,7 +29,7 @@ record KnownBug(Release fixedIn, Severity severity, Predicate<Server> shows, boo
                     set("repl-diskless-sync"),
                     "A primary may crash after a full copy of a replica was broken off"),
             redis("6.2.6", KnownBug::replicates, "CLIENT PAUSE makes the replication offset of a replica wrong"),
-            ofSentinels("Redis", "6.2.7", "In some containers sentinels cannot elect who carries out a failover"),
+            ofSentinels("redis", "6.2.7", "In some containers sentinels cannot elect who carries out a failover"),
             redis(
                     "7.0.1",
                     KnownBug::replicates,
@@ -65,25 +66,25 @@ record KnownBug(Release fixedIn, Severity severity, Predicate<Server> shows, boo
                     "9.1.1",
                     set("dual-channel-replication-enabled"),
                     "Full copies fail if hashes have fields that expire"),
-            ofSentinels("Valkey", "9.1.1", "A sentinel may crash in a coordinated failover"),
-            ofSentinels("Valkey", "9.0.1", "If its user lacks +failover on the data nodes, no failover succeeds"),
+            ofSentinels("valkey", "9.1.1", "A sentinel may crash in a coordinated failover"),
+            ofSentinels("valkey", "9.0.1", "If its user lacks +failover on the data nodes, no failover succeeds"),
             new KnownBug(
-                    Release.parse("Valkey", "9.2.1"),
+                    ServerVersion.parse("valkey 9.2.1"),
                     Severity.WARN,
                     set("dual-channel-replication-enabled"),
                     false,
                     "A replica may take itself to be in step though its full copy was broken off"));
 
     private static KnownBug redis(String fixedIn, Predicate<Server> shows, String what) {
-        return new KnownBug(Release.parse("Redis", fixedIn), Severity.WARN, shows, false, what);
+        return new KnownBug(ServerVersion.parse("redis " + fixedIn), Severity.WARN, shows, false, what);
     }
 
     private static KnownBug rare(String fixedIn, Predicate<Server> shows, String what) {
-        return new KnownBug(Release.parse("Valkey", fixedIn), Severity.NOTE, shows, false, what);
+        return new KnownBug(ServerVersion.parse("valkey " + fixedIn), Severity.NOTE, shows, false, what);
     }
 
     private static KnownBug ofSentinels(String product, String fixedIn, String what) {
-        return new KnownBug(Release.parse(product, fixedIn), Severity.WARN, server -> false, true, what);
+        return new KnownBug(ServerVersion.parse(product + " " + fixedIn), Severity.WARN, server -> false, true, what);
     }
 
     private static Predicate<Server> set(String name) {
@@ -98,9 +99,7 @@ record KnownBug(Release fixedIn, Severity severity, Predicate<Server> shows, boo
         return server.info().is("cluster_enabled", "1");
     }
 
-    boolean isIn(Release release) {
-        return release.product().equals(fixedIn.product())
-                && release.line() == fixedIn.line()
-                && release.patch() < fixedIn.patch();
+    boolean isIn(ServerVersion release) {
+        return release.isSameLine(fixedIn) && release.patch() < fixedIn.patch();
     }
 }

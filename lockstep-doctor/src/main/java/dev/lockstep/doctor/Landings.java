@@ -8,6 +8,7 @@ import dev.lockstep.topology.Role;
 import dev.lockstep.topology.Standing;
 import dev.lockstep.topology.TopologyWatcher;
 import dev.lockstep.topology.internal.AdminConnection;
+import dev.lockstep.topology.internal.ErrorCode;
 import dev.lockstep.topology.internal.ErrorReplies;
 import java.time.Duration;
 import java.util.HashSet;
@@ -123,7 +124,7 @@ final class Landings {
     private static String errorOfProxy(@Nullable Throwable failure) {
         String error = ErrorReplies.of(failure);
         return error != null
-                        && (error.startsWith("NOAUTH")
+                        && (ErrorCode.of(error) == ErrorCode.NOAUTH
                                 || ErrorReplies.isNotPassedOn(error)
                                 || ErrorReplies.isNotAnswered(error))
                 ? error

@@ -28,9 +28,6 @@ final class LossRules {
     /** Less than this is copied in some seconds. */
     private static final long MUCH_DATA = 1L << 30;
 
-    /** From Redis 7.0 on a replica may always be as far behind as the backlog is long. */
-    private static final int SHARED_BUFFER = 700;
-
     static final List<Rule> ALL = List.of(
             Rule.of("loss-now", Set.of(INFO), LossRules::lossNow),
             Rule.of("no-replica", Set.of(INFO), LossRules::noReplica).settling(),
@@ -223,7 +220,8 @@ final class LossRules {
         facts.primaries().forEach(primary -> {
             Matcher limit = BUFFER.matcher(primary.settings().text("client-output-buffer-limit") + " ");
             long bytes = limit.find() ? Long.parseLong(limit.group(1)) : 0;
-            if (bytes > 0 && Release.of(primary.info()).line() >= SHARED_BUFFER) {
+            // From Redis 7.0 on a replica may always be as far behind as the backlog is long.
+            if (bytes > 0 && primary.info().version().atLeast(7, 0)) {
                 bytes = Math.max(bytes, primary.settings().number("repl-backlog-size", 0));
             }
             if (bytes > 0 && bytes / ABSENCE_SECONDS < primary.written()) {

@@ -2,13 +2,18 @@ package dev.lockstep.doctor;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
+import dev.lockstep.topology.internal.ServerVersion;
+import java.util.Locale;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.params.ParameterizedTest;
+import org.junit.jupiter.params.provider.CsvSource;
 
 /** Which releases have which faults. */
 class KnownBugTest {
 
     private static boolean isIn(String product, String numbers) {
-        return KnownBug.ALL.stream().anyMatch(bug -> bug.isIn(Release.parse(product, numbers)));
+        return KnownBug.ALL.stream()
+                .anyMatch(bug -> bug.isIn(ServerVersion.parse(product.toLowerCase(Locale.ROOT) + " " + numbers)));
     }
 
     @Test
@@ -24,12 +29,19 @@ class KnownBugTest {
         assertThat(isIn("Redis", "9.0.0")).isFalse();
     }
 
-    @Test
-    void a_release_is_read_as_servers_tell_it() {
-        assertThat(Release.parse("Redis", "7.0.15"))
-                .hasToString("Redis 7.0.15")
-                .isEqualTo(new Release("Redis", 700, 15));
-        assertThat(Release.parse("Redis", "7.4-rc1").line()).isEqualTo(704);
-        assertThat(Release.parse("Redis", "").line()).isZero();
+    @ParameterizedTest
+    @CsvSource({
+        "redis 7.0.1, redis 7.0.15, true",
+        "redis 7.0.15, redis 7.2.0, false",
+        "redis 8.0.2, redis 7.4.0, true",
+        "valkey 9.0.0, redis 7.2.4, true",
+        "valkey 9.0.0, redis 7.4.0, false",
+        "redis 7.2.4, valkey 8.1.1, true",
+        "redis 7.0.15, valkey 7.2.5, false",
+        "redis 8.0.2, valkey 9.0.0, false",
+    })
+    void a_replica_follows_a_primary_whose_snapshots_it_reads(String replica, String primary, boolean follows) {
+        assertThat(ReleaseRules.canFollow(ServerVersion.parse(replica), ServerVersion.parse(primary)))
+                .isEqualTo(follows);
     }
 }

@@ -7,6 +7,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.internal.ServerVersion;
 import java.io.IOException;
 import java.net.Socket;
 import java.nio.file.Files;
@@ -14,6 +15,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Locale;
 import java.util.Map;
 import java.util.Set;
 import java.util.stream.Collectors;
@@ -109,8 +111,7 @@ class ServingIT {
     @Test
     void a_release_with_faults_that_are_known() {
         try (LocalDeployment cluster = LocalRedis.cluster().start()) {
-            String[] words = cluster.serverVersion().split(" ", -1);
-            Release release = Release.parse(words[0], words[1]);
+            ServerVersion release = ServerVersion.parse(cluster.serverVersion().toLowerCase(Locale.ROOT));
             assertThat(codes(cluster).contains("known-bug"))
                     .as(release.toString())
                     .isEqualTo(KnownBug.ALL.stream().anyMatch(bug -> !bug.sentinels() && bug.isIn(release)));

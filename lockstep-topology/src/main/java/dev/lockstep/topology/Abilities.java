@@ -1,6 +1,7 @@
 package dev.lockstep.topology;
 
 import dev.lockstep.topology.internal.AdminConnection;
+import dev.lockstep.topology.internal.ErrorCode;
 import dev.lockstep.topology.internal.ErrorReplies;
 import io.lettuce.core.StatefulRedisConnectionImpl;
 import io.lettuce.core.api.StatefulRedisConnection;
@@ -66,7 +67,7 @@ record Abilities(@Nullable String noFence, @Nullable String noTracking) {
                     String error = ErrorReplies.of(failure);
                     if (failure == null) {
                         refusal.complete(null);
-                    } else if (error != null && error.startsWith("NOPERM")) {
+                    } else if (ErrorCode.of(error) == ErrorCode.NOPERM) {
                         refusal.complete("the user may not run CLIENT " + arguments[0]);
                     } else if (ErrorReplies.isNotOffered(error)) {
                         refusal.complete("the endpoint refuses CLIENT " + arguments[0]);

@@ -1,10 +1,7 @@
 package dev.lockstep.topology;
 
-import java.util.ArrayList;
-import java.util.BitSet;
-import java.util.HashSet;
+import dev.lockstep.topology.internal.NodeLine;
 import java.util.List;
-import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -34,8 +31,6 @@ record ClusterNode(
      * ownership. A node that is slow for others may answer this process, and a migrating slot belongs to its old owner until the new
      * one claims it. */
 
-    private static final int FIRST_SLOT = 8;
-
     ClusterNode {
         slots = primary ? List.copyOf(slots) : List.of();
     }
@@ -47,81 +42,35 @@ record ClusterNode(
      * @throws IllegalArgumentException if the line is not a line of {@code CLUSTER NODES}, with what was seen
      */
     static @Nullable ClusterNode parse(String line) {
+        NodeLine parsed = NodeLine.parse(line);
         try {
-            return read(words(line));
+            return of(parsed);
         } catch (IllegalArgumentException e) {
-            String seen = line.length() > 120 ? line.substring(0, 120) + "…" : line;
-            throw new IllegalArgumentException(
-                    "CLUSTER NODES says \"" + seen + "\", which cannot be read (" + e.getMessage()
-                            + "); expected id, address, flags, primary, times, epoch, link and slots",
-                    e);
+            throw NodeLine.unreadable(line, e);
         }
     }
 
-    private static @Nullable ClusterNode read(String[] words) {
-        if (words.length < FIRST_SLOT) {
-            throw new IllegalArgumentException("it has " + words.length + " words");
+    private static @Nullable ClusterNode of(NodeLine line) {
+        boolean hasRole = line.isPrimary() || line.flags().contains("slave");
+        if (!hasRole && line.isMyself()) {
+            throw new IllegalArgumentException("it is neither master nor slave");
         }
-        Set<String> flags = new HashSet<>(List.of(words[2].split(",", -1)));
-        boolean primary = flags.contains("master");
-        boolean own = flags.contains("myself");
-        if (!primary && !flags.contains("slave")) {
-            if (own) {
-                throw new IllegalArgumentException("it is neither master nor slave");
-            }
+        if (!hasRole || line.flags().contains("handshake")) {
             return null;
         }
-        if (flags.contains("handshake")) {
-            return null;
-        }
-        List<SlotRange> slots = new ArrayList<>();
-        for (int i = FIRST_SLOT; i < words.length; i++) {
-            if (!words[i].startsWith("[")) {
-                slots.add(range(words[i]));
-            }
-        }
-        Where where = flags.contains("noaddr") ? Where.NOWHERE : Where.parse(words[1]);
-        String follows = words[3].equals("-") ? null : words[3];
+        Where where = line.flags().contains("noaddr") ? Where.NOWHERE : Where.parse(line.address());
         return new ClusterNode(
-                words[0],
+                line.id(),
                 where.address,
                 where.alias,
-                own,
-                primary,
-                primary ? null : follows,
-                epoch(words[6]),
-                flags.contains("nofailover"),
-                slots);
-    }
-
-    /** Adds the slots that a line marks as migrating or importing, such as {@code [7->-id]}. */
-    static void readOpen(String line, BitSet open) {
-        String[] words = line.contains("[") ? words(line) : new String[0];
-        for (int i = FIRST_SLOT; i < words.length; i++) {
-            if (words[i].startsWith("[")) {
-                open.set(Integer.parseInt(words[i].substring(1, words[i].indexOf('-'))));
-            }
-        }
-    }
-
-    private static String[] words(String line) {
-        // Java splits at a single character without a regular expression, and a large cluster has many lines.
-        return line.strip().split(line.contains("  ") ? " +" : " ", -1);
-    }
-
-    private static long epoch(String word) {
-        long epoch = Long.parseLong(word);
-        if (epoch < 0) {
-            throw new IllegalArgumentException("epoch " + epoch);
-        }
-        return epoch;
-    }
-
-    private static SlotRange range(String word) {
-        int dash = word.indexOf('-');
-        return dash < 0
-                ? new SlotRange(Integer.parseInt(word), Integer.parseInt(word))
-                : new SlotRange(Integer.parseInt(word.substring(0, dash)), Integer.parseInt(word.substring(dash + 1)));
+                line.isMyself(),
+                line.isPrimary(),
+                line.isPrimary() ? null : line.primaryId(),
+                line.epoch(),
+                line.flags().contains("nofailover"),
+                line.ranges().stream()
+                        .map(range -> new SlotRange(range.first(), range.last()))
+                        .toList());
     }
 
     /** {@code host:port@busport,hostname,more}; the host is empty or ? if unknown, and may be IPv6 without brackets. */

@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.NodeLine;
 import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.RedisException;
 import java.time.Duration;
@@ -205,7 +206,7 @@ final class ClusterSwitchover {
         String[] objection = {null};
         boolean agree = run.await(NEWS_OF_SLOTS, () -> {
             String primary = run.dataNode(old).ask("CLUSTER", "NODES");
-            if (SlotCheck.isMoving(primary)) {
+            if (!NodeLine.movingSlots(primary).isEmpty()) {
                 throw SwitchoverException.refused("slots are being moved to or from " + old
                         + "; finish that first (redis-cli --cluster fix, if it was broken off)");
             }

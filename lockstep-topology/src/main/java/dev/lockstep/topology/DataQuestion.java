@@ -1,6 +1,7 @@
 package dev.lockstep.topology;
 
 import dev.lockstep.topology.internal.AdminConnection;
+import dev.lockstep.topology.internal.ErrorReplies;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 import java.time.Duration;
 import java.util.List;
@@ -53,8 +54,7 @@ final class DataQuestion {
             form = 1;
         }
         return AdminConnection.text(commands, FORMS.get(form).toArray(String[]::new))
-                .handle((text, failure) ->
-                        text != null ? text : AdminConnection.errorReply(failure) != null ? "" : null);
+                .handle((text, failure) -> text != null ? text : ErrorReplies.of(failure) != null ? "" : null);
     }
 
     void answered(String info) {

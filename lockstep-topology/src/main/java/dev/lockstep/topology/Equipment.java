@@ -1,6 +1,7 @@
 package dev.lockstep.topology;
 
 import dev.lockstep.topology.internal.InfoText;
+import dev.lockstep.topology.internal.ServerVersion;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
@@ -10,7 +11,6 @@ import java.util.TreeSet;
 import java.util.function.BiPredicate;
 import java.util.regex.Pattern;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /** The users and modules of a data node. Replication carries neither, so a replica may lack them when it takes over. Immutable. */
 public final class Equipment {
@@ -27,8 +27,6 @@ public final class Equipment {
     /** Looks back for the start of the line, since a pattern that begins with plain text is found far sooner. */
     private static final Pattern MODULE = Pattern.compile("module:name=(?<![^\\n]module:name=)([^,\\r\\n]+)");
 
-    private static final Pattern PATCH = Pattern.compile("(?<=\\.\\d{1,9})\\..*");
-
     /** Valkey lists its own scripting engine as a module. */
     private static final String BUILT_IN = "lua";
 
@@ -40,7 +38,7 @@ public final class Equipment {
 
     private final Map<String, User> users = new TreeMap<>();
     private final Set<String> modules = new TreeSet<>();
-    private final List<String> release;
+    private final ServerVersion version;
 
     /** @param logins the hashes of its passwords, or {@code nopass}; none if it is switched off */
     private record User(Set<String> logins, Set<String> rights) {
@@ -70,10 +68,7 @@ public final class Equipment {
         }
         MODULE.matcher(info).results().forEach(module -> modules.add(module.group(1)));
         modules.remove(BUILT_IN);
-        release = Stream.of("redis_version", "valkey_version")
-                .map(new InfoText(info)::field)
-                .map(version -> version == null ? "" : PATCH.matcher(version).replaceFirst(""))
-                .toList();
+        version = ServerVersion.of(new InfoText(info));
     }
 
     /** The users that can log in here, and with the same password not at {@code next}. */
@@ -86,7 +81,7 @@ public final class Equipment {
         return users(
                 next,
                 (here, there) ->
-                        release.equals(next.release) && there.admits(here) && !there.rights.equals(here.rights));
+                        version.isSameLine(next.version) && there.admits(here) && !there.rights.equals(here.rights));
     }
 
     private List<String> users(Equipment next, BiPredicate<User, User> differ) {

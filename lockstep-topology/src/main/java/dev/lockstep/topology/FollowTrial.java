@@ -1,6 +1,8 @@
 package dev.lockstep.topology;
 
 import dev.lockstep.topology.internal.AdminConnection;
+import dev.lockstep.topology.internal.ErrorCode;
+import dev.lockstep.topology.internal.ErrorReplies;
 import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.RedisCommandTimeoutException;
 import io.lettuce.core.RedisConnectionException;
@@ -75,7 +77,7 @@ final class FollowTrial implements FollowDecision.Trial {
             return Optional.of(FollowerLogin.of(setting(node, "masteruser"), setting(node, "masterauth")));
         } catch (RedisCommandExecutionException e) {
             hidden = String.valueOf(e.getMessage());
-            if (hidden.contains("NOPERM")) {
+            if (ErrorCode.of(ErrorReplies.of(e.getCause())) == ErrorCode.NOPERM) {
                 forbidden.add(node);
             }
             return Optional.empty();
@@ -139,9 +141,8 @@ final class FollowTrial implements FollowDecision.Trial {
                 }
             }
             refusal = stranger.refusal("REPLCONF", "capa", "psync2");
-            return refusal != null && (refusal.startsWith("NOAUTH") || refusal.startsWith("NOPERM"))
-                    ? refusal
-                    : dryRun(server, login);
+            ErrorCode code = ErrorCode.of(refusal);
+            return code == ErrorCode.NOAUTH || code == ErrorCode.NOPERM ? refusal : dryRun(server, login);
         } finally {
             CompletableFuture<Void> unused = stranger.close();
         }

@@ -4,6 +4,7 @@ import dev.lockstep.topology.internal.AdminConnection;
 import dev.lockstep.topology.internal.ErrorReplies;
 import dev.lockstep.topology.internal.InfoText;
 import dev.lockstep.topology.internal.PollBudget;
+import dev.lockstep.topology.internal.ServerVersion;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;
 import java.time.Duration;
@@ -12,7 +13,6 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
-import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -281,12 +281,7 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
             runId = newRunId;
             standing = null;
         }
-        // The others also give the version of Redis that they stand for.
-        version = Stream.of("valkey", "kvrocks", "dragonfly", "garnet", "redis")
-                .filter(server -> text.field(server + "_version") != null)
-                .map(server -> server + " " + text.field(server + "_version"))
-                .findFirst()
-                .orElse(null);
+        version = Objects.toString(ServerVersion.ofAnyProduct(text), null);
         // Valkey calls the field server_mode.
         String mode = text.field("redis_mode") != null ? text.field("redis_mode") : text.field("server_mode");
         ofCluster = "cluster".equals(mode);

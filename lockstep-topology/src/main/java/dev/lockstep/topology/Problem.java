@@ -2,6 +2,7 @@ package dev.lockstep.topology;
 
 import dev.lockstep.topology.TopologyException.Kind;
 import dev.lockstep.topology.internal.Causes;
+import dev.lockstep.topology.internal.ErrorCode;
 import dev.lockstep.topology.internal.NoAnswer;
 import io.lettuce.core.RedisCommandExecutionException;
 import java.net.ConnectException;
@@ -96,14 +97,15 @@ record Problem(Kind kind, String text, boolean lasting) {
         Kind authentication = sentinel ? Kind.SENTINEL_AUTHENTICATION : Kind.AUTHENTICATION;
         String give =
                 sentinel ? "sentinelPassword (and sentinelUsername)" : "the password (and user) of the data nodes";
-        if (reply.startsWith("NOAUTH")) {
+        ErrorCode code = ErrorCode.of(reply);
+        if (code == ErrorCode.NOAUTH) {
             return new Problem(authentication, "it wants a password and none was given; give " + give, true);
         }
-        if (reply.startsWith("WRONGPASS") || reply.toLowerCase(Locale.ROOT).startsWith("err invalid password")) {
+        if (code == ErrorCode.WRONGPASS || reply.toLowerCase(Locale.ROOT).startsWith("err invalid password")) {
             return new Problem(
                     authentication, "it refuses the credentials (" + firstWords(reply) + "); check " + give, true);
         }
-        if (reply.startsWith("NOPERM")) {
+        if (code == ErrorCode.NOPERM) {
             return new Problem(
                     authentication,
                     "its user may not run what Lockstep needs (" + firstWords(reply) + "); grant "

@@ -1,6 +1,7 @@
 package dev.lockstep.topology;
 
 import dev.lockstep.topology.internal.AdminConnection;
+import dev.lockstep.topology.internal.ErrorCode;
 import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.RedisException;
 import java.time.Duration;
@@ -232,7 +233,7 @@ final class SentinelSwitchover {
                     + ", so a failover after a death may never begin. lockstep doctor has the line that fixes it");
         }
         String refusal = sentinel.refusal("SENTINEL", "FLUSHCONFIG");
-        if (refusal != null && !refusal.startsWith("NOPERM")) {
+        if (refusal != null && ErrorCode.of(refusal) != ErrorCode.NOPERM) {
             run.tell(sentinel + " cannot write its configuration file (" + refusal
                     + "). After a restart it will name the old primary, or not start at all: make the file writable");
         }

@@ -11,11 +11,6 @@ final class SlotCheck {
 
     private SlotCheck() {}
 
-    /** Whether slots are migrating to or from the reporting node. */
-    static boolean isMoving(String clusterNodes) {
-        return clusterNodes.lines().filter(line -> line.contains("myself")).anyMatch(line -> line.contains(" ["));
-    }
-
     /**
      * How the replica's opinion of its primary's slots differs from the primary's own, in words that follow "it"; null if it
      * does not.

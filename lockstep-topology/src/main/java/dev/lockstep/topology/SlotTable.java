@@ -1,6 +1,7 @@
 package dev.lockstep.topology;
 
 import dev.lockstep.topology.internal.KeySlot;
+import dev.lockstep.topology.internal.NodeLine;
 import java.util.BitSet;
 import java.util.Collections;
 import java.util.NavigableMap;
@@ -33,9 +34,7 @@ public final class SlotTable {
      * @throws IllegalArgumentException if the text is no such answer, with what was seen
      */
     public static SlotTable parse(String clusterNodes) {
-        BitSet open = new BitSet();
-        clusterNodes.lines().forEach(line -> ClusterNode.readOpen(line, open));
-        return new SlotTable(ClusterNodes.parse(clusterNodes).owners(), open);
+        return new SlotTable(ClusterNodes.parse(clusterNodes).owners(), NodeLine.movingSlots(clusterNodes));
     }
 
     /** The id of the node that is said to own a slot from 0 to 16383; null if the slot has no owner. */

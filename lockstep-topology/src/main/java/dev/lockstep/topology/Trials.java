@@ -1,6 +1,7 @@
 package dev.lockstep.topology;
 
 import dev.lockstep.topology.internal.AdminConnection;
+import dev.lockstep.topology.internal.ErrorCode;
 import io.lettuce.core.RedisCommandExecutionException;
 import io.lettuce.core.RedisException;
 import java.util.Collection;
@@ -96,7 +97,7 @@ public final class Trials implements AutoCloseable {
                 return answer.equals("OK") ? null : user;
             }
             String refusal = sentinel.refusal(question.split(" ", -1));
-            return refusal != null && refusal.startsWith("NOPERM") ? user : null;
+            return ErrorCode.of(refusal) == ErrorCode.NOPERM ? user : null;
         } catch (RedisCommandExecutionException notTold) {
             return null;
         }

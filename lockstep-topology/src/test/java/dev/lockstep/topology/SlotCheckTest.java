@@ -33,12 +33,4 @@ class SlotCheckTest {
         assertThat(SlotCheck.objection(primary("7"), replica("")))
                 .isEqualTo("has not heard yet that its primary owns slot 7");
     }
-
-    @Test
-    void slots_on_their_way_are_told_by_the_owner_of_the_line_only() {
-        String line = PRIMARY + " 127.0.0.1:7000@17000 myself,master - 0 0 3 connected 0-5";
-        assertThat(SlotCheck.isMoving(line + "\n")).isFalse();
-        assertThat(SlotCheck.isMoving(line + " [7-<-" + REPLICA + "]\n")).isTrue();
-        assertThat(SlotCheck.isMoving(line + " [5->-" + REPLICA + "]\n")).isTrue();
-    }
 }

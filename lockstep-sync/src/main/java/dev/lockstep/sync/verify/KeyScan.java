@@ -3,6 +3,7 @@ package dev.lockstep.sync.verify;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.server.RateLimit;
+import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.KeySlot;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -13,6 +14,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Future;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.stream.Collectors;
 
 /** Passes all keys of one database of one side to several threads, page by page, while slots may move. */
 final class KeyScan {
@@ -129,12 +131,6 @@ final class KeyScan {
 
     /** Slots as ranges, as text for the user. */
     static String text(BitSet slots) {
-        List<String> ranges = new ArrayList<>();
-        for (int from = slots.nextSetBit(0); from >= 0; ) {
-            int end = slots.nextClearBit(from);
-            ranges.add(end - 1 == from ? String.valueOf(from) : from + "-" + (end - 1));
-            from = slots.nextSetBit(end);
-        }
-        return String.join(", ", ranges);
+        return SlotRange.of(slots).stream().map(SlotRange::brief).collect(Collectors.joining(", "));
     }
 }

@@ -1,11 +1,11 @@
 package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.internal.server.NoTouch;
-import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.Causes;
 import dev.lockstep.topology.internal.InfoText;
+import dev.lockstep.topology.internal.ServerVersion;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisException;
 import io.lettuce.core.RedisURI;
@@ -28,11 +28,6 @@ import org.jspecify.annotations.Nullable;
 final class ReadConnection implements AutoCloseable {
 
     static final String CLIENT_NAME = "lockstep-verify";
-
-    /** The first version with a stream's counters. */
-    private static final int COUNTERS_SINCE = 700;
-    /** The first version that replicates how many entries a group has read. */
-    private static final int READ_COUNTS_SINCE = 702;
 
     private final NodeAddress address;
     private final StatefulRedisConnection<byte[], byte[]> connection;
@@ -111,9 +106,8 @@ final class ReadConnection implements AutoCloseable {
             ask(List.of(ReadCommand.ifAllowed((text, depth, index) -> {}, "CLIENT", "NO-TOUCH", "ON")));
         }
         runId = Objects.requireNonNullElse(fields.field("run_id"), "");
-        int version = ServerFacts.line(fields, "redis_version");
-        traits =
-                new ServerTraits(knows[0], knows[1], version >= COUNTERS_SINCE, version >= READ_COUNTS_SINCE, knows[2]);
+        ServerVersion version = ServerVersion.asRedis(fields);
+        traits = new ServerTraits(knows[0], knows[1], version.atLeast(7, 0), version.atLeast(7, 2), knows[2]);
     }
 
     static String text(@Nullable ByteBuffer bytes) {

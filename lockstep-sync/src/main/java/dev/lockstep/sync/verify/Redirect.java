@@ -1,6 +1,7 @@
 package dev.lockstep.sync.verify;
 
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.ErrorCode;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -13,8 +14,8 @@ record Redirect(@Nullable NodeAddress address, boolean asking) {
 
     /** Reads {@code MOVED 3999 10.0.0.1:6381} and {@code ASK …}; null for another refusal. */
     static @Nullable Redirect of(String refusal, NodeAddress from) {
-        boolean asking = refusal.startsWith("ASK ");
-        if (!asking && !refusal.startsWith("MOVED ")) {
+        ErrorCode code = ErrorCode.of(refusal);
+        if (!code.isRedirect()) {
             return null;
         }
         String told = refusal.substring(refusal.lastIndexOf(' ') + 1);
@@ -25,7 +26,7 @@ record Redirect(@Nullable NodeAddress address, boolean asking) {
             NodeAddress named = new NodeAddress(host.replaceAll("[\\[\\]]", ""), port);
             // "?" is an unknown host. No server redirects to itself, so that means another host with the same port.
             boolean unknown = host.equals("?") || named.equals(from);
-            return new Redirect(unknown ? null : named, asking);
+            return new Redirect(unknown ? null : named, code == ErrorCode.ASK);
         } catch (IllegalArgumentException notAnAddress) {
             return null;
         }

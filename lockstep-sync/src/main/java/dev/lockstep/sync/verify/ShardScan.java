@@ -1,6 +1,7 @@
 package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.SyncException;
+import dev.lockstep.topology.internal.ErrorCode;
 import io.lettuce.core.RedisException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -59,9 +60,10 @@ final class ShardScan {
                     ended = cursor.equals("0");
                     return page.keys;
                 }
-                if (refusal.startsWith("NO")) {
+                String advice = advice(refusal);
+                if (advice != null) {
                     throw new SyncException("The " + side + " cannot be read: " + node.address() + " answers SCAN with "
-                            + refusal + "; grant the user +scan");
+                            + refusal + "; " + advice);
                 }
                 retries.failed(node.address() + " answers SCAN with " + refusal);
             } catch (RedisException e) {
@@ -69,6 +71,15 @@ final class ShardScan {
             }
         }
         return null; // the shard gave away its last slot and left; KeyScan scans the moved slots again
+    }
+
+    /** What to do about a refusal that no retry ends; null for any other. */
+    static @Nullable String advice(String refusal) {
+        return switch (ErrorCode.of(refusal)) {
+            case NOPERM -> "grant the user +scan";
+            case NOAUTH -> "give the password in its URI";
+            default -> null;
+        };
     }
 
     private static final class Page implements StreamedReply.Tokens {

@@ -6,6 +6,7 @@ import dev.lockstep.sync.internal.server.CommandStats;
 import dev.lockstep.topology.internal.InfoText;
 import dev.lockstep.topology.internal.KeySlot;
 import dev.lockstep.topology.internal.Keyspace;
+import dev.lockstep.topology.internal.NodeLine;
 import io.lettuce.core.RedisException;
 import java.nio.ByteBuffer;
 import java.nio.charset.StandardCharsets;
@@ -18,14 +19,10 @@ import java.util.Set;
 import java.util.TreeMap;
 import java.util.TreeSet;
 import java.util.function.Supplier;
-import java.util.regex.Matcher;
-import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
 /** Asks the servers of one side about everything except their keys. */
 final class SideFacts {
-
-    private static final Pattern MOVING = Pattern.compile("\\[(\\d+)-[<>]-");
 
     private final Side side;
 
@@ -94,19 +91,10 @@ final class SideFacts {
         BitSet moving = new BitSet(KeySlot.COUNT);
         if (side.isCluster()) {
             for (String nodes : askAll("CLUSTER", "NODES")) {
-                movingSlots(nodes, moving);
+                moving.or(NodeLine.movingSlots(nodes));
             }
         }
         return moving;
-    }
-
-    static void movingSlots(String clusterNodes, BitSet moving) {
-        clusterNodes.lines().filter(line -> line.contains("myself")).forEach(line -> {
-            Matcher slot = MOVING.matcher(line);
-            while (slot.find()) {
-                moving.set(Integer.parseInt(slot.group(1)));
-            }
-        });
     }
 
     /** The libraries of functions of each shard, by name: engine and code. */

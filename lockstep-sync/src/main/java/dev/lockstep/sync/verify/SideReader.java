@@ -3,6 +3,7 @@ package dev.lockstep.sync.verify;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.key.HashKey;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.ErrorCode;
 import io.lettuce.core.RedisException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -224,7 +225,7 @@ final class SideReader {
         String command = "";
         for (ReadCommand ask : pending.asked) {
             String what = ask.refusal();
-            if (what != null && !(ask.isOptional() && !isPassing(what, address))) {
+            if (what != null && (!ask.isOptional() || ErrorCode.of(what).isPassingForReads())) {
                 refusal = what;
                 command = ask.commandName();
                 break;
@@ -247,12 +248,12 @@ final class SideReader {
             }
             return null;
         }
-        if (isPassing(refusal, address)) {
+        if (ErrorCode.of(refusal).isPassingForReads()) {
             side.suspect(address, "it answers " + refusal);
             pending.again(null);
             return address + " answers " + refusal;
         }
-        String next = refusal.startsWith("NOPERM")
+        String next = ErrorCode.of(refusal) == ErrorCode.NOPERM
                 ? "; grant the user +" + command + " and the permission to read all keys (%R~*)"
                 : "";
         throw new SyncException(
@@ -261,18 +262,8 @@ final class SideReader {
 
     /** Whether the key's type or content changed during the reading. */
     private static boolean hasChanged(String refusal) {
-        return refusal.startsWith("WRONGTYPE")
-                || refusal.startsWith("NOGROUP")
-                || refusal.startsWith("ERR no such key");
-    }
-
-    private static boolean isPassing(String refusal, NodeAddress address) {
-        return Redirect.of(refusal, address) != null
-                || refusal.startsWith("LOADING")
-                || refusal.startsWith("CLUSTERDOWN")
-                || refusal.startsWith("TRYAGAIN")
-                || refusal.startsWith("MASTERDOWN")
-                || refusal.startsWith("BUSY");
+        ErrorCode code = ErrorCode.of(refusal);
+        return code == ErrorCode.WRONGTYPE || code == ErrorCode.NOGROUP || refusal.startsWith("ERR no such key");
     }
 
     /** Reads the server's clock. */

@@ -9,19 +9,26 @@ import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
 import org.junit.jupiter.api.Test;
 
-/** The small rules of a comparison: slots on the move, functions, the rate. */
+/** The small rules of a comparison: slots as text, advice, functions, the rate. */
 class VerifyPartsTest {
 
     @Test
-    void slotsOnTheMoveAreThoseOfTheNodeItself() {
+    void slotsAreShownAsRanges() {
         BitSet moving = new BitSet();
-        SideFacts.movingSlots("""
-                07c 127.0.0.1:30004@31004 master - 0 1 4 connected 0-5460 [7->-67e]
-                67e 127.0.0.1:30002@31002 myself,master - 0 0 2 connected 5461-10922 [93-<-292] [77->-e7d]
-                """, moving);
+        moving.set(77);
+        moving.set(93);
         assertThat(KeyScan.text(moving)).isEqualTo("77, 93");
         moving.set(78);
         assertThat(KeyScan.text(moving)).isEqualTo("77-78, 93");
+    }
+
+    @Test
+    void onlyAMissingPermissionIsAdvisedToBeGranted() {
+        assertThat(ShardScan.advice("NOPERM this user has no permissions to run the 'scan' command"))
+                .isEqualTo("grant the user +scan");
+        assertThat(ShardScan.advice("NOAUTH Authentication required.")).isEqualTo("give the password in its URI");
+        assertThat(ShardScan.advice("LOADING Redis is loading the dataset in memory"))
+                .isNull();
     }
 
     @Test

@@ -95,7 +95,7 @@ public final class AdminConnection {
     private static <T> CompletableFuture<T> retried(Supplier<CompletionStage<T>> command, int tries) {
         return command.get()
                 .toCompletableFuture()
-                .exceptionallyCompose(failure -> tries == MOST_TRIES || errorReply(failure) != null
+                .exceptionallyCompose(failure -> tries == MOST_TRIES || ErrorReplies.of(failure) != null
                         ? CompletableFuture.failedFuture(failure)
                         : CompletableFuture.runAsync(() -> {}, AFTER_PAUSE)
                                 .thenCompose(paused -> retried(command, tries + 1)));
@@ -141,7 +141,7 @@ public final class AdminConnection {
             insist(() -> send(new NestedMultiOutput<>(UTF8), words), words); // takes a reply of any type
             return null;
         } catch (RedisCommandExecutionException e) {
-            return errorReply(e.getCause());
+            return ErrorReplies.of(e.getCause());
         }
     }
 
@@ -210,9 +210,9 @@ public final class AdminConnection {
 
     /** Describes a command's failure for people. An error reply keeps its type, {@link RedisCommandExecutionException}. */
     public RedisException explained(Throwable failure, String... words) {
-        String reply = errorReply(failure);
+        String reply = ErrorReplies.of(failure);
         if (reply != null) {
-            String next = reply.startsWith("NOPERM")
+            String next = ErrorCode.of(reply) == ErrorCode.NOPERM
                     ? "; grant its user +" + name(words).replace(' ', '|').toLowerCase(Locale.ROOT)
                     : "";
             return new RedisCommandExecutionException(
@@ -220,12 +220,6 @@ public final class AdminConnection {
         }
         return new RedisConnectionException(
                 this + " could not be asked " + name(words) + ": " + explanation.apply(failure), failure);
-    }
-
-    /** The error reply that is behind a failure; null if none is. */
-    public static @Nullable String errorReply(@Nullable Throwable failure) {
-        RedisCommandExecutionException reply = Causes.find(failure, RedisCommandExecutionException.class);
-        return reply == null ? null : String.valueOf(reply.getMessage());
     }
 
     /** The command's name without its arguments, which would not help a reader, or would show secrets. */

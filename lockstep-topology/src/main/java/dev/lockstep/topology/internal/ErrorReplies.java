@@ -68,7 +68,7 @@ public final class ErrorReplies {
 
     /** As {@link #isNotOffered}, or the user may not run the command. */
     public static boolean isForbidden(@Nullable String error) {
-        return isNotOffered(error) || (error != null && error.startsWith("NOPERM"));
+        return isNotOffered(error) || ErrorCode.of(error) == ErrorCode.NOPERM;
     }
 
     /** Whether a proxy says that it has no server for the command, which has therefore not run. */

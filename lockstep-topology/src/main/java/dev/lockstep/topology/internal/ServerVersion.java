@@ -1,5 +1,6 @@
 package dev.lockstep.topology.internal;
 
+import java.util.Map;
 import java.util.Objects;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
@@ -20,7 +21,13 @@ public record ServerVersion(String product, String text, int major, int minor, i
 
     /** The version of Valkey if the server is one, else {@link #asRedis}. */
     public static ServerVersion of(InfoText info) {
-        return read(info, info.field("valkey_version") == null ? REDIS : VALKEY);
+        return of(info.fields());
+    }
+
+    /** The same from the fields of an {@code INFO}, by name. */
+    public static ServerVersion of(Map<String, String> fields) {
+        String product = fields.containsKey("valkey_version") ? VALKEY : REDIS;
+        return parse(product, fields.getOrDefault(product + "_version", ""));
     }
 
     /** The version of Redis that the server is, or with which it claims to be compatible. */
