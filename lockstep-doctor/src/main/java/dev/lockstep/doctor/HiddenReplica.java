@@ -5,7 +5,7 @@ import dev.lockstep.topology.Node;
 import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.ReplicationInfo.AttachedReplica;
 import dev.lockstep.topology.Shard;
-import dev.lockstep.topology.internal.NoAnswer;
+import dev.lockstep.topology.internal.ProblemText;
 import java.util.Locale;
 import java.util.Optional;
 import java.util.stream.Stream;
@@ -48,7 +48,7 @@ public record HiddenReplica(
         return !node.reachable()
                 && node.info() == null
                 && node.runId() == null
-                && (NoAnswer.isIn(problem)
+                && (ProblemText.isIn(problem)
                         || problem.equals(Node.FOREIGN)
                         || Stream.of("does not resolve", "no route to host", "unreachable")
                                 .anyMatch(problem.toLowerCase(Locale.ROOT)::contains));

@@ -3,7 +3,7 @@ package dev.lockstep.doctor;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.RedisCli;
 import dev.lockstep.topology.ReplicationInfo;
-import dev.lockstep.topology.internal.NoAnswer;
+import dev.lockstep.topology.internal.ProblemText;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Objects;
@@ -55,7 +55,7 @@ final class OutageCures {
         }
         return whileItRuns(primary).or(() -> {
             // A server that refuses this user's login, or its address, may well serve others.
-            boolean dead = NoAnswer.isIn(String.valueOf(primary.node().problem()));
+            boolean dead = ProblemText.isIn(String.valueOf(primary.node().problem()));
             List<Server> replicas = shard.replicas().stream()
                     .filter(replica -> replica.node().reachable() && replica.keys() >= 0)
                     .toList();

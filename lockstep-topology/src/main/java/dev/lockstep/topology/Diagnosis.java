@@ -1,7 +1,7 @@
 package dev.lockstep.topology;
 
 import dev.lockstep.topology.TopologyException.Kind;
-import dev.lockstep.topology.internal.NoAnswer;
+import dev.lockstep.topology.internal.ProblemText;
 import java.util.ArrayList;
 import java.util.Comparator;
 import java.util.List;
@@ -102,7 +102,7 @@ record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, List<Node
                         .orElse(Kind.UNREACHABLE);
         String text = findings.stream().map(Finding::toString).collect(Collectors.joining("; "));
         String far = kind == Kind.UNREACHABLE
-                        && (text.contains(NoAnswer.LATE) || text.contains(ServerProbe.NO_ANSWER_WITHIN))
+                        && (text.contains(ProblemText.LATE) || text.contains(ServerProbe.NO_ANSWER_WITHIN))
                 ? ". If they are far away, raise connectTimeout and socketTimeout"
                 : "";
         return new TopologyException(kind, "No verified primary for " + deployment + ". " + text + next(kind) + far);

@@ -3,7 +3,7 @@ package dev.lockstep.topology;
 import dev.lockstep.topology.TopologyException.Kind;
 import dev.lockstep.topology.internal.Causes;
 import dev.lockstep.topology.internal.ErrorCode;
-import dev.lockstep.topology.internal.NoAnswer;
+import dev.lockstep.topology.internal.ProblemText;
 import io.lettuce.core.RedisCommandExecutionException;
 import java.net.ConnectException;
 import java.net.UnknownHostException;
@@ -41,7 +41,7 @@ record Problem(Kind kind, String text, boolean lasting) {
             }
             if (at instanceof ConnectException
                     && String.valueOf(at.getMessage()).contains("refused")) {
-                return new Problem(Kind.UNREACHABLE, NoAnswer.REFUSED + " (connection refused)", true);
+                return new Problem(Kind.UNREACHABLE, ProblemText.REFUSED + " (connection refused)", true);
             }
             if (at instanceof TimeoutException) { // of the JDK, without a message
                 return silence(style);
@@ -148,7 +148,7 @@ record Problem(Kind kind, String text, boolean lasting) {
     static Problem silence(ConnectionStyle style) {
         // A server without TLS takes the handshake for an unfinished command and waits for the rest of it
         String hint = style.tls() ? "; if that port has no TLS, " + style.otherwise() : "";
-        return new Problem(Kind.UNREACHABLE, NoAnswer.LATE + hint, false);
+        return new Problem(Kind.UNREACHABLE, ProblemText.LATE + hint, false);
     }
 
     static Problem late(String what) {

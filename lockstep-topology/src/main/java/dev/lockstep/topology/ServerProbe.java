@@ -1,8 +1,8 @@
 package dev.lockstep.topology;
 
-import dev.lockstep.topology.internal.NoAnswer;
 import dev.lockstep.topology.internal.Patience;
 import dev.lockstep.topology.internal.PollBudget;
+import dev.lockstep.topology.internal.ProblemText;
 import io.lettuce.core.RedisConnectionException;
 import io.lettuce.core.api.StatefulConnection;
 import java.util.concurrent.CompletableFuture;
@@ -140,7 +140,7 @@ abstract class ServerProbe<C extends StatefulConnection<String, String>, A> impl
     }
 
     private void giveUp() {
-        link.drop(new RedisConnectionException(NoAnswer.LATE));
+        link.drop(new RedisConnectionException(ProblemText.LATE));
     }
 
     /** Runs the action on the watcher's thread, unless that poll has ended by then. Any thread may call this. */

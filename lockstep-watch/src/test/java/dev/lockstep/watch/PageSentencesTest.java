@@ -39,7 +39,7 @@ class PageSentencesTest {
                         sources(
                                 "topology",
                                 "Abilities|AdminConnection|AnnouncedAddress|ConnectionStyle|Credentials|Diagnosis|Electorate|FileText"
-                                        + "|FollowDecision|HandshakeLimit|InfoText|NoAnswer|Node|NodeProbe|OneShard|PrimaryDecision"
+                                        + "|FollowDecision|HandshakeLimit|InfoText|ProblemText|Node|NodeProbe|OneShard|PrimaryDecision"
                                         + "|ProbeConnection|Problem|Promise|SecretFile|SentinelProbe|ServerProbe|Shard|TopologyWatcher")));
         MADE.addAll(Sentences.in(sources(
                 "sync", "PsyncRefusal|PsyncSource|ReplicaLane|RetryLaterException|ServerLinkOpener|SourceConnection")));
