@@ -46,8 +46,6 @@ final class Asker {
     /** How often an address that spreads its connections is dialled for the server that the topology has there. */
     private static final int MOST_DIALS = 20;
 
-    private static final String NOT_OFFERED = "it does not offer ";
-
     private final TopologyWatcher watcher;
     private final RedisCli cli;
     private volatile boolean withoutConfig;
@@ -58,12 +56,20 @@ final class Asker {
         this.cli = RedisCli.of(watcher.deployment());
     }
 
-    /** One server that is asked some questions. */
+    /**
+     * One server that is asked some questions.
+     *
+     * @param refused why, for each question that it did not answer
+     * @param notOffered those of the refused questions whose commands it lacks
+     */
     private record Talk(
-            RedisAsyncCommands<String, String> server, Set<Question> questions, Map<Question, String> refused) {
+            RedisAsyncCommands<String, String> server,
+            Set<Question> questions,
+            Map<Question, String> refused,
+            Set<Question> notOffered) {
 
-        Talk(RedisAsyncCommands<String, String> server, Set<Question> questions) {
-            this(server, questions, new ConcurrentHashMap<>());
+        Talk(RedisAsyncCommands<String, String> server, Set<Question> questions, Set<Question> notOffered) {
+            this(server, questions, new ConcurrentHashMap<>(), notOffered);
         }
 
         /** The answer to one of the questions, or {@code otherwise}. */
@@ -74,6 +80,9 @@ final class Asker {
             return questions.contains(question)
                     ? AdminConnection.retried(() -> asked.apply(server)).exceptionally(failure -> {
                         refused.put(question, textOf(question, failure));
+                        if (ErrorReplies.isNotOffered(ErrorReplies.of(failure))) {
+                            notOffered.add(question);
+                        }
                         return otherwise;
                     })
                     : CompletableFuture.completedFuture(otherwise);
@@ -102,7 +111,7 @@ final class Asker {
     private static String textOf(Question question, Throwable failure) {
         String refusal = ErrorReplies.of(failure);
         if (ErrorReplies.isNotOffered(refusal)) {
-            return NOT_OFFERED + question.command() + ": " + refusal;
+            return "it does not offer " + question.command() + ": " + refusal;
         }
         return refusal == null
                 ? text(failure)
@@ -126,12 +135,12 @@ final class Asker {
     /** The answers of another server would be blamed on this one, so a connection that has reached another is replaced. */
     private CompletableFuture<Server> server(
             AdminConnection connection, Place where, Node node, Set<Question> questions, int dials) {
+        Set<Question> notOffered = ConcurrentHashMap.newKeySet();
         return connection
-                .query(open -> ask(where, node, new Talk(open, questions)), why -> silent(where, node, why))
+                .query(open -> ask(where, node, new Talk(open, questions, notOffered)), why -> silent(where, node, why))
                 .thenCompose(server -> {
                     if (!node.reachable() || Landings.isOf(node, server.info())) {
-                        String refusal = server.answers().refused().getOrDefault(Question.SETTINGS, "");
-                        if (refusal.startsWith(NOT_OFFERED)) {
+                        if (notOffered.contains(Question.SETTINGS)) {
                             withoutConfig = true;
                         }
                         return CompletableFuture.completedFuture(server);
@@ -262,7 +271,9 @@ final class Asker {
 
     CompletableFuture<Sentinel> sentinel(Place where, SentinelView view, Set<Question> questions) {
         return connection(view.address(), watcher::connectToSentinel)
-                .query(open -> ask(where, view, new Talk(open, questions)), why -> silent(where, view, why));
+                .query(
+                        open -> ask(where, view, new Talk(open, questions, ConcurrentHashMap.newKeySet())),
+                        why -> silent(where, view, why));
     }
 
     /** A sentinel that answers nothing. */

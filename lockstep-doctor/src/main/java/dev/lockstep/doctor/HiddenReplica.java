@@ -6,7 +6,6 @@ import dev.lockstep.topology.ReplicationInfo;
 import dev.lockstep.topology.ReplicationInfo.AttachedReplica;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.internal.ProblemText;
-import java.util.Locale;
 import java.util.Optional;
 import java.util.stream.Stream;
 import org.jspecify.annotations.Nullable;
@@ -44,14 +43,11 @@ public record HiddenReplica(
 
     /** A server that refuses a login or a command is there, and its refusal is worth a finding. */
     private static boolean isNeverReached(Node node) {
-        String problem = String.valueOf(node.problem());
+
         return !node.reachable()
                 && node.info() == null
                 && node.runId() == null
-                && (ProblemText.isIn(problem)
-                        || problem.equals(Node.FOREIGN)
-                        || Stream.of("does not resolve", "no route to host", "unreachable")
-                                .anyMatch(problem.toLowerCase(Locale.ROOT)::contains));
+                && ProblemText.isOutOfReach(node.problem());
     }
 
     /** Why it does not answer, for people. Unlike {@link Node#problem}, this advises no setting of a server. */

@@ -16,23 +16,20 @@ final class OutageCures {
 
     /** The cure for a server that runs and says why it does not serve; empty for any other. */
     static Optional<String> whileItRuns(Server server) {
-        String problem = String.valueOf(server.node().problem());
-        if (problem.contains("BUSY ") && problem.contains(" KILL")) {
+        String kill = ProblemText.killCommand(server.node().problem());
+        if (kill != null) {
             return Optional.of(new Cure()
                     .then("This ends the script, unless it has written something:")
-                    .then(server.line(problem.contains("FUNCTION KILL") ? "FUNCTION KILL" : "SCRIPT KILL"))
+                    .then(server.line(kill))
                     .choice(
                             "If the answer is UNKILLABLE, wait for the script's end. Or stop the server, which loses what neither"
                                     + " its disk nor a replica has",
                             server.line("SHUTDOWN NOSAVE"))
                     .toString());
         }
-        return isFull(problem) ? Optional.of(withoutFreeConnection(server)) : Optional.empty();
-    }
-
-    /** Whether a server has refused a connection with these words because of its {@code maxclients}. */
-    static boolean isFull(String refusal) {
-        return refusal.contains("max number of clients");
+        return ProblemText.isFull(server.node().problem())
+                ? Optional.of(withoutFreeConnection(server))
+                : Optional.empty();
     }
 
     static String withoutFreeConnection(Server server) {
@@ -55,7 +52,7 @@ final class OutageCures {
         }
         return whileItRuns(primary).or(() -> {
             // A server that refuses this user's login, or its address, may well serve others.
-            boolean dead = ProblemText.isIn(String.valueOf(primary.node().problem()));
+            boolean dead = ProblemText.mayBeDead(primary.node().problem());
             List<Server> replicas = shard.replicas().stream()
                     .filter(replica -> replica.node().reachable() && replica.keys() >= 0)
                     .toList();

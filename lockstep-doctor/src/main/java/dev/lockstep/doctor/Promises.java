@@ -1,6 +1,7 @@
 package dev.lockstep.doctor;
 
 import dev.lockstep.topology.Promise;
+import dev.lockstep.topology.internal.ProblemText;
 import java.util.List;
 import java.util.Map;
 
@@ -14,15 +15,10 @@ public final class Promises {
         if (unkept.isEmpty()) {
             return List.of();
         }
-        return unkept.values().stream().anyMatch(Promises::isOfUser)
+        return unkept.values().stream().anyMatch(ProblemText::isMissingPermission)
                 ? List.of(
                         Promise.describe(unkept),
                         "The user is that of this URI. An application's user may have the permission.")
                 : List.of(Promise.describe(unkept));
-    }
-
-    /** Whether the reason is a missing permission, which says nothing of the endpoint. */
-    static boolean isOfUser(String reason) {
-        return reason.startsWith("the user");
     }
 }

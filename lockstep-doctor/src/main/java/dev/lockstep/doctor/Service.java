@@ -1,8 +1,8 @@
 package dev.lockstep.doctor;
 
 import dev.lockstep.topology.Deployment;
-import dev.lockstep.topology.Node;
 import dev.lockstep.topology.Promise;
+import dev.lockstep.topology.internal.ProblemText;
 import java.util.List;
 import java.util.Set;
 
@@ -30,9 +30,9 @@ final class Service {
         return facts.withoutConfig()
                 || !facts.tried().spread().isEmpty()
                 || facts.servers()
-                        .anyMatch(server -> Node.FOREIGN.equals(server.node().problem()))
+                        .anyMatch(server -> ProblemText.isForeign(server.node().problem()))
                 || facts.topology().unkeptPromises().containsKey(Promise.LOSSES_REPORTED)
-                || (noFence != null && !Promises.isOfUser(noFence));
+                || (noFence != null && !ProblemText.isMissingPermission(noFence));
     }
 
     /** The findings that hold for a service, with cures that its customer can carry out. */

@@ -6,9 +6,9 @@ import static dev.lockstep.doctor.Question.SETTINGS;
 
 import dev.lockstep.doctor.Rule.Notes;
 import dev.lockstep.topology.Deployment;
-import dev.lockstep.topology.Node;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.Keyspace;
+import dev.lockstep.topology.internal.ProblemText;
 import java.util.Comparator;
 import java.util.List;
 import java.util.Optional;
@@ -139,7 +139,7 @@ final class ServingRules {
 
     /** What is the matter with a server that does not answer, in words that follow its name. */
     static String silence(@Nullable String problem) {
-        return Node.NOT_ASKED.equals(problem) ? " has not answered yet" : " does not answer: " + problem;
+        return ProblemText.isNotAsked(problem) ? " has not answered yet" : " does not answer: " + problem;
     }
 
     private static void saveFailed(ObservedFacts facts, Notes notes) {
@@ -210,7 +210,7 @@ final class ServingRules {
     private static void lastConnectionTaken(ObservedFacts facts, Notes notes) {
         facts.servers()
                 .filter(server -> server.node().reachable()
-                        && server.answers().refused().values().stream().anyMatch(OutageCures::isFull))
+                        && server.answers().refused().values().stream().anyMatch(ProblemText::isFull))
                 .forEach(server -> notes.error(
                         server.where(),
                         server.where() + " refuses further connections: max number of clients reached",

@@ -3,6 +3,7 @@ package dev.lockstep.topology;
 import dev.lockstep.topology.internal.AdminConnection;
 import dev.lockstep.topology.internal.ErrorCode;
 import dev.lockstep.topology.internal.ErrorReplies;
+import dev.lockstep.topology.internal.ProblemText;
 import io.lettuce.core.StatefulRedisConnectionImpl;
 import io.lettuce.core.api.StatefulRedisConnection;
 import io.lettuce.core.api.async.RedisAsyncCommands;
@@ -44,7 +45,7 @@ record Abilities(@Nullable String noFence, @Nullable String noTracking) {
             return noFence.thenApply(why -> new Abilities(why, "the endpoint does not speak RESP3"));
         }
         // Every Redis with RESP3 has tracking. Asking it would put a user without near caches into its ACL LOG.
-        return noFence.thenCompose(why -> hasHistory && (why == null || why.startsWith("the user"))
+        return noFence.thenCompose(why -> hasHistory && (why == null || ProblemText.isMissingPermission(why))
                 ? CompletableFuture.completedFuture(new Abilities(why, null))
                 : refusal(commands, "TRACKING", "OFF").thenApply(noTracking -> new Abilities(why, noTracking)));
     }
@@ -68,7 +69,7 @@ record Abilities(@Nullable String noFence, @Nullable String noTracking) {
                     if (failure == null) {
                         refusal.complete(null);
                     } else if (ErrorCode.of(error) == ErrorCode.NOPERM) {
-                        refusal.complete("the user may not run CLIENT " + arguments[0]);
+                        refusal.complete(ProblemText.FORBIDDEN_CLIENT + arguments[0]);
                     } else if (ErrorReplies.isNotOffered(error)) {
                         refusal.complete("the endpoint refuses CLIENT " + arguments[0]);
                     } else {

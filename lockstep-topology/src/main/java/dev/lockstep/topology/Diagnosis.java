@@ -101,8 +101,7 @@ record Diagnosis(Deployment deployment, List<SentinelProbe> sentinels, List<Node
                         .min(Comparator.comparing(Diagnosis::weight))
                         .orElse(Kind.UNREACHABLE);
         String text = findings.stream().map(Finding::toString).collect(Collectors.joining("; "));
-        String far = kind == Kind.UNREACHABLE
-                        && (text.contains(ProblemText.LATE) || text.contains(ServerProbe.NO_ANSWER_WITHIN))
+        String far = kind == Kind.UNREACHABLE && ProblemText.isLate(text)
                 ? ". If they are far away, raise connectTimeout and socketTimeout"
                 : "";
         return new TopologyException(kind, "No verified primary for " + deployment + ". " + text + next(kind) + far);

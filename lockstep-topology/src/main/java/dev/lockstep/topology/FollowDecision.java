@@ -43,11 +43,13 @@ record FollowDecision(List<String> objections, List<NodeAddress> good, List<Fix>
      *
      * @param successors the nodes that may be the next primary
      * @param known the logins of the primary and of its replicas, as far as they are known
+     * @param demoted whether a switchover has made that primary a replica already
      */
     static FollowDecision of(
             NodeAddress primary,
             Collection<NodeAddress> successors,
             Map<NodeAddress, FollowerLogin> known,
+            boolean demoted,
             Trial trial,
             RedisCli cli) {
         Map<NodeAddress, FollowerLogin> logins = new TreeMap<>(known);
@@ -59,7 +61,7 @@ record FollowDecision(List<String> objections, List<NodeAddress> good, List<Fix>
             logins.forEach((follower, login) -> {
                 String refusal = follower.equals(next) ? null : trial.refusal(next, login);
                 if (refusal != null) {
-                    String who = (follower.equals(primary) ? "the primary " : "replica ") + follower;
+                    String who = (follower.equals(primary) && !demoted ? "the primary " : "replica ") + follower;
                     objections.add(who
                             + (login.password() == null ? " has no masterauth, and" : "")
                             + " could not follow " + next + ", which answers "

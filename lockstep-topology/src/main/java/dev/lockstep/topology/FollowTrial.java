@@ -47,7 +47,7 @@ final class FollowTrial implements FollowDecision.Trial {
      */
     @Nullable
     String check(NodeAddress primary, Collection<NodeAddress> successors, Collection<NodeAddress> others) {
-        FollowDecision decision = decide(primary, successors, others);
+        FollowDecision decision = decide(primary, successors, others, false);
         if (!decision.objections().isEmpty()) {
             String choice = decision.good().isEmpty()
                     ? ""
@@ -63,13 +63,14 @@ final class FollowTrial implements FollowDecision.Trial {
         return open ? null : hidden;
     }
 
-    /** Tries the logins that this user may see. */
-    FollowDecision decide(NodeAddress primary, Collection<NodeAddress> successors, Collection<NodeAddress> others) {
+    /** Tries the logins that this user may see; see {@link FollowDecision#of}. */
+    FollowDecision decide(
+            NodeAddress primary, Collection<NodeAddress> successors, Collection<NodeAddress> others, boolean demoted) {
         Map<NodeAddress, FollowerLogin> known = new TreeMap<>();
         for (NodeAddress node : others) {
             logins.computeIfAbsent(node, this::login).ifPresent(login -> known.put(node, login));
         }
-        return FollowDecision.of(primary, successors, known, this, RedisCli.of(connections.deployment()));
+        return FollowDecision.of(primary, successors, known, demoted, this, RedisCli.of(connections.deployment()));
     }
 
     private Optional<FollowerLogin> login(NodeAddress node) {

@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.ProblemText;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,10 +27,10 @@ public record Node(
         boolean promotable) {
 
     /** The problem of a server that has neither answered nor failed to. */
-    public static final String NOT_ASKED = "not asked yet";
+    public static final String NOT_ASKED = ProblemText.NOT_ASKED;
 
     /** The problem of a replica at whose address another server answers. */
-    public static final String FOREIGN = "from here, its address leads to another server with other data";
+    public static final String FOREIGN = ProblemText.FOREIGN;
 
     /** The same node with another text for its problem. */
     Node explained(String why) {
@@ -38,7 +39,7 @@ public record Node(
 
     /** Whether it has answered, or failed to, at least once. */
     public boolean isAsked() {
-        return info != null || !NOT_ASKED.equals(problem);
+        return info != null || !ProblemText.isNotAsked(problem);
     }
 
     /** Its history and applied offset when it last answered; null until then, and if the endpoint shows no history. */

@@ -50,7 +50,12 @@ record PrimaryDecision(PrimaryBelief belief, @Nullable String why) {
 
     static final long PATIENCE = Duration.ofSeconds(10).toNanos();
 
-    static final String OLDER = "for 10 s it has led only to a primary that a failover had replaced";
+    private static final String OLDER = "for 10 s it has led only to a primary that a failover had replaced";
+
+    /** Whether a primary that a failover had replaced is accepted again. */
+    boolean goesBack() {
+        return OLDER.equals(why);
+    }
 
     static PrimaryDecision of(PrimaryBelief before, Evidence evidence, long now) {
         if (before.primary() == null) {

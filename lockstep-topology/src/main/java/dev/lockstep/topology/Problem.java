@@ -37,7 +37,7 @@ record Problem(Kind kind, String text, boolean lasting) {
                         false);
             }
             if (at instanceof UnknownHostException || at instanceof UnresolvedAddressException) {
-                return new Problem(Kind.UNREACHABLE, "its host name does not resolve", true);
+                return new Problem(Kind.UNREACHABLE, ProblemText.UNRESOLVED, true);
             }
             if (at instanceof ConnectException
                     && String.valueOf(at.getMessage()).contains("refused")) {

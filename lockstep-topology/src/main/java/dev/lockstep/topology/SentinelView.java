@@ -1,5 +1,6 @@
 package dev.lockstep.topology;
 
+import dev.lockstep.topology.internal.ProblemText;
 import org.jspecify.annotations.Nullable;
 
 /**
@@ -26,6 +27,6 @@ public record SentinelView(
 
     /** Whether it has answered, or failed to, at least once. */
     public boolean isAsked() {
-        return reachable || !Node.NOT_ASKED.equals(problem);
+        return reachable || !ProblemText.isNotAsked(problem);
     }
 }

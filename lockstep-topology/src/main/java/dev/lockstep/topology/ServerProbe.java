@@ -18,8 +18,6 @@ import org.jspecify.annotations.Nullable;
  */
 abstract class ServerProbe<C extends StatefulConnection<String, String>, A> implements ProbeConnection.Events<C> {
 
-    static final String NO_ANSWER_WITHIN = "no answer within ";
-
     final NodeAddress address;
     final ProbeContext context;
     final ProbeConnection<C> link;
@@ -126,8 +124,8 @@ abstract class ServerProbe<C extends StatefulConnection<String, String>, A> impl
     private void countSilence(CompletableFuture<A> mine, C connection) {
         AsyncClient client = style.sentinel() ? context.sentinelClient() : context.client();
         Patience.Reader reader = Patience.on(client.eventLoopOf(connection));
-        Problem late = Problem.late(
-                NO_ANSWER_WITHIN + context.deployment().socketTimeout().toMillis() + " ms");
+        Problem late = Problem.late(ProblemText.NO_ANSWER_WITHIN
+                + context.deployment().socketTimeout().toMillis() + " ms");
         Patience.expect(mine, context.socketTimeout() / 2, reader, () -> {
             whileUnderWay(mine, () -> failed(late));
             Patience.expect(

@@ -216,7 +216,7 @@ final class ShardWatch {
         PrimaryBelief after = decision.belief();
         if (decision.why() != null && before.primary() == null) {
             LOG.info("Shard {}: the primary is {}", name, after.primary());
-        } else if (PrimaryDecision.OLDER.equals(decision.why())) {
+        } else if (decision.goesBack()) {
             LOG.warn(
                     "Shard {}: calls go to {} again, although {}. The writes since that failover are missing there",
                     name,

@@ -27,7 +27,7 @@ record SwitchoverReversal(SwitchoverRun run, NodeAddress from, NodeAddress to, S
         FollowDecision there = logins(to);
         String why = there.objections().isEmpty()
                 ? names() + " could not follow " + to + ", as their logs say"
-                : String.join("; ", there.objections()).replace("the primary ", "replica "); // which it is by now
+                : String.join("; ", there.objections());
         String obstacle = obstacle();
         if (obstacle == null) {
             run.tell(why + "; going back to " + from + " ...");
@@ -65,7 +65,7 @@ record SwitchoverReversal(SwitchoverRun run, NodeAddress from, NodeAddress to, S
 
     private FollowDecision logins(NodeAddress primary) {
         try {
-            return new FollowTrial(run.connections()).decide(from, List.of(primary), out);
+            return new FollowTrial(run.connections()).decide(from, List.of(primary), out, true);
         } catch (RedisException e) {
             return new FollowDecision(List.of(), List.of(), List.of());
         }

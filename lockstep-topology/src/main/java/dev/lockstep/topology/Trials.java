@@ -62,12 +62,12 @@ public final class Trials implements AutoCloseable {
         Map<NodeAddress, List<String>> refusals = new TreeMap<>();
         for (NodeAddress next : nodes) {
             List<String> objections =
-                    trial.decide(primary, List.of(next), nodes).objections();
+                    trial.decide(primary, List.of(next), nodes, false).objections();
             if (!objections.isEmpty()) {
                 refusals.put(next, objections);
             }
         }
-        return new Logins(refusals, trial.decide(primary, nodes, nodes).fixes());
+        return new Logins(refusals, trial.decide(primary, nodes, nodes, false).fixes());
     }
 
     /** Whether a client that has not logged in may ask a data node about its keys. */

@@ -66,12 +66,17 @@ class FollowDecisionTest {
     }
 
     private FollowDecision decide(List<NodeAddress> successors) {
+        return decide(successors, false);
+    }
+
+    private FollowDecision decide(List<NodeAddress> successors, boolean demoted) {
         Map<NodeAddress, FollowerLogin> logins = new TreeMap<>();
         servers.forEach((at, server) -> logins.put(at, FollowerLogin.of(server.user, server.auth)));
         return FollowDecision.of(
                 A,
                 successors,
                 logins,
+                demoted,
                 (at, login) -> servers.get(at).refusal(login),
                 RedisCli.of(Deployment.parse("redis://h", Map.of())));
     }
@@ -127,6 +132,21 @@ class FollowDecisionTest {
         assertThat(decision.good()).isEmpty();
         assertThat(decision.lines()).hasSize(3);
         assertThat(decision.toString()).doesNotContain("secret");
+    }
+
+    @Test
+    void a_primary_is_called_a_replica_once_it_is_one() {
+        server(A, "secret", "");
+        server(B, "secret", "secret");
+        server(C, "secret", "secret");
+        assertThat(decide(List.of(B), false).objections())
+                .singleElement()
+                .asString()
+                .startsWith("the primary a:1 has no masterauth");
+        assertThat(decide(List.of(B), true).objections())
+                .singleElement()
+                .asString()
+                .startsWith("replica a:1 has no masterauth");
     }
 
     @Test

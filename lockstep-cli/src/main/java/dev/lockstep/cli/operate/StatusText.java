@@ -12,8 +12,8 @@ import dev.lockstep.cli.operate.DeploymentStatus.SentinelStatus;
 import dev.lockstep.cli.operate.DeploymentStatus.ShardStatus;
 import dev.lockstep.cli.shared.Sizes;
 import dev.lockstep.cli.shared.Table;
-import dev.lockstep.topology.Node;
 import dev.lockstep.topology.ShellText;
+import dev.lockstep.topology.internal.ProblemText;
 import java.util.ArrayList;
 import java.util.Iterator;
 import java.util.List;
@@ -120,7 +120,7 @@ final class StatusText {
     }
 
     private static AttributedString away(@Nullable String problem) {
-        return Node.NOT_ASKED.equals(problem)
+        return ProblemText.isNotAsked(problem)
                 ? Table.styled("?", DEFAULT.foreground(YELLOW))
                 : Table.styled("down", DEFAULT.foreground(RED));
     }

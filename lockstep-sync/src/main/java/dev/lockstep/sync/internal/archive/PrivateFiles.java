@@ -69,12 +69,13 @@ final class PrivateFiles {
         return made;
     }
 
-    /** @param refusal as for {@link FolderLock#take} */
+    /** @param refusal makes the message from the ID of the process that has the folder */
     static FolderLock lock(Path file, UnaryOperator<String> refusal) throws IOException {
         if (Files.notExists(file)) {
             create(file).close(); // not once it is locked: to close any channel to it would release the lock
         }
-        return FolderLock.take(file, refusal, only(file, "rw-------"));
+        return FolderLock.take(file, pid -> new OperatorNeededException(refusal.apply(pid)), only(file, "rw-------"))
+                .signed();
     }
 
     /** Opens an empty file, in place of any that has this name. */

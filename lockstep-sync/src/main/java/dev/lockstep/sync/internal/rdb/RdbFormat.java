@@ -87,25 +87,32 @@ public record RdbFormat(int version) {
         return servers() + " (form " + version + ")";
     }
 
-    /** The first of {@link #servers}. */
-    String earliest() {
-        return servers().replaceFirst(" (to|or) .*", "");
-    }
-
     /** The releases that write this version, for messages. */
     String servers() {
+        return earliest()
+                + switch (version) {
+                    case 9 -> " or 6";
+                    case 11 -> " or Valkey 7.2 to 8.1";
+                    case 12 -> " to 8.4";
+                    case 80 -> " or 9.1";
+                    default -> "";
+                };
+    }
+
+    /** The first of {@link #servers}. */
+    String earliest() {
         return switch (version) {
             case 7 -> "Redis 3.2";
             case 8 -> "Redis 4";
-            case 9 -> "Redis 5 or 6";
+            case 9 -> "Redis 5";
             case 10 -> "Redis 7.0";
-            case 11 -> "Redis 7.2 or Valkey 7.2 to 8.1";
-            case 12 -> "Redis 7.4 to 8.4";
+            case 11 -> "Redis 7.2";
+            case 12 -> "Redis 7.4";
             case 13 -> "Redis 8.6";
             case 14 -> "Redis 8.8";
             case 15 -> "Redis 8.10";
             case 16, 17 -> "Redis 8.12";
-            case 80 -> "Valkey 9.0 or 9.1";
+            case 80 -> "Valkey 9.0";
             case 81 -> "Valkey 9.2";
             case 82 -> "Valkey 10";
             default ->

@@ -1,6 +1,5 @@
 package dev.lockstep.sync.internal.spool;
 
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.io.Closeable;
 import java.io.IOException;
 import java.nio.ByteBuffer;
@@ -11,7 +10,7 @@ import java.nio.file.StandardOpenOption;
 import java.nio.file.attribute.FileAttribute;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.function.UnaryOperator;
+import java.util.function.Function;
 import org.jspecify.annotations.Nullable;
 
 /** Lets one user at a time have a folder, in this process or another. The system releases it when its process ends. */
@@ -19,6 +18,8 @@ public final class FolderLock implements Closeable {
 
     /** The files that this process has locked. The file lock cannot guard those: closing any channel to the file releases it. */
     private static final Set<Path> HELD = ConcurrentHashMap.newKeySet();
+
+    private static final String OWN_ID = Long.toString(ProcessHandle.current().pid());
 
     private final Path file;
     private final FileChannel channel;
@@ -29,15 +30,13 @@ public final class FolderLock implements Closeable {
     }
 
     /**
-     * @param file the real path of a file in the folder, which then holds the ID of this process
-     * @param refusal makes the message from the ID of the process that has the folder
-     * @throws OperatorNeededException if the folder is in use
+     * @param file the real path of a file in the folder
+     * @param refusal makes the exception from the ID of the process that has the folder
      */
-    public static FolderLock take(Path file, UnaryOperator<String> refusal, FileAttribute<?>... rights)
-            throws IOException {
-        String self = Long.toString(ProcessHandle.current().pid());
+    public static <E extends Exception> FolderLock take(
+            Path file, Function<String, E> refusal, FileAttribute<?>... rights) throws IOException, E {
         if (!HELD.add(file)) {
-            throw new OperatorNeededException(refusal.apply(self));
+            throw refusal.apply(OWN_ID);
         }
         FileChannel channel = null;
         try {
@@ -47,12 +46,22 @@ public final class FolderLock implements Closeable {
                 ByteBuffer bytes = ByteBuffer.allocate(32);
                 channel.read(bytes, 0);
                 String owner = new String(bytes.array(), 0, bytes.position(), StandardCharsets.US_ASCII).strip();
-                throw new OperatorNeededException(refusal.apply(owner.isEmpty() ? "(unknown)" : owner));
+                throw refusal.apply(owner.isEmpty() ? "(unknown)" : owner);
             }
-            // It overwrites the former ID, because a full disk would give no room for a new one.
-            channel.truncate(channel.write(StandardCharsets.US_ASCII.encode(self + "\n"), 0));
             return new FolderLock(file, channel);
-        } catch (IOException | RuntimeException e) {
+        } catch (Exception e) {
+            release(file, channel);
+            throw e;
+        }
+    }
+
+    /** Writes the ID of this process into the file, for the refusals of others. Releases the lock if that fails, as on a full disk. */
+    public FolderLock signed() throws IOException {
+        try {
+            // It overwrites the former ID, because a full disk would give no room for a new one.
+            channel.truncate(channel.write(StandardCharsets.US_ASCII.encode(OWN_ID + "\n"), 0));
+            return this;
+        } catch (IOException e) {
             release(file, channel);
             throw e;
         }

@@ -73,9 +73,10 @@ public final class Spool implements AutoCloseable {
                     real,
                     limits,
                     FolderLock.take(
-                            real.resolve(LOCK),
-                            pid -> "The spool " + real + " is in use by process " + pid
-                                    + ". End that one first, or name another folder."));
+                                    real.resolve(LOCK),
+                                    pid -> new OperatorNeededException("The spool " + real + " is in use by process "
+                                            + pid + ". End that one first, or name another folder."))
+                            .signed());
             try {
                 spool.recover();
                 return spool;
