@@ -1,8 +1,8 @@
 package dev.lockstep.sync.internal.archive;
 
-import dev.lockstep.sync.internal.spool.FolderLock;
 import dev.lockstep.sync.internal.spool.Spool;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.topology.internal.FolderLock;
 import java.io.BufferedInputStream;
 import java.io.IOException;
 import java.io.InputStream;

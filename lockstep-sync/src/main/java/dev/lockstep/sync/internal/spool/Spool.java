@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.spool;
 
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.topology.internal.FolderLock;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;

@@ -1,4 +1,4 @@
-package dev.lockstep.sync.internal.spool;
+package dev.lockstep.topology.internal;
 
 import java.io.Closeable;
 import java.io.IOException;
