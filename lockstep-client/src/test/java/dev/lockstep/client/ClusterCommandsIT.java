@@ -3,6 +3,7 @@ package dev.lockstep.client;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -238,6 +239,7 @@ class ClusterCommandsIT {
 
     @Test
     void messagesArrive() {
+        assumeFalse(redis.serverVersion().startsWith("Redis 6."), "6.2 has no sharded channels");
         List<String> heard = new CopyOnWriteArrayList<>();
         var listener = new RedisPubSubAdapter<String, String>() {
             @Override

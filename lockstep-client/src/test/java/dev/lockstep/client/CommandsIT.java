@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assertions.catchThrowable;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -265,6 +266,7 @@ class CommandsIT {
 
     @Test
     void scriptsRunOnThePrimaryAndTheirReadOnlyKindOnReplicasToo() {
+        assumeFalse(redis.serverVersion().startsWith("Redis 6."), "6.2 has no read-only scripts");
         var sync = cache.primary().sync();
         sync.set("k", "v");
         String sha = sync.scriptLoad("return redis.call('GET', KEYS[1])");

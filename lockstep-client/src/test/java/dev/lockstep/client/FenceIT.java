@@ -3,6 +3,7 @@ package dev.lockstep.client;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import dev.lockstep.local.Link;
 import dev.lockstep.local.LinkConnection;
@@ -98,6 +99,7 @@ class FenceIT {
 
     @Test
     void withoutTheRightToKillNothingIsRepeated() throws Exception {
+        assumeFalse(redis.serverVersion().startsWith("Redis 6."), "6.2 cannot deny a single subcommand");
         server.command("ACL", "SETUSER", "limited", "on", ">pw", "~*", "&*", "+@all", "-client|kill");
         try (Lockstep cache = Lockstep.connect("redis://limited:pw@" + server.host() + ":" + server.port())) {
             var async = cache.primary().async();

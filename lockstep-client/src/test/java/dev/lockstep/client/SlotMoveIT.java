@@ -4,6 +4,7 @@ import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 import static org.assertj.core.api.Assumptions.assumeThat;
 import static org.awaitility.Awaitility.await;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import dev.lockstep.local.LinkConnection;
 import dev.lockstep.local.LocalDeployment;
@@ -129,6 +130,9 @@ class SlotMoveIT {
 
     @Test
     void aCommandOnKeysOfBothSidesWaitsUntilTheyAreTogether() throws Exception {
+        assumeFalse(
+                redis.serverVersion().startsWith("Redis 6."),
+                "On 6.2 the error says that the primary was busy, not TRYAGAIN");
         String gone = "{moving}gone";
         String here = "{moving}here";
         cache.primary().sync().mset(java.util.Map.of(gone, "1", here, "2"));
@@ -291,6 +295,7 @@ class SlotMoveIT {
 
     @Test
     void nodesMayCallEachOtherByHostNames() {
+        assumeFalse(redis.serverVersion().startsWith("Redis 6."), "6.2 has no host names in a cluster");
         try (LocalDeployment named = LocalRedis.cluster()
                         .config("cluster-announce-hostname", "localhost")
                         .config("cluster-preferred-endpoint-type", "hostname")
@@ -314,6 +319,7 @@ class SlotMoveIT {
 
     @Test
     void shardChannelsFollowTheirSlot() {
+        assumeFalse(redis.serverVersion().startsWith("Redis 6."), "6.2 has no sharded channels");
         List<String> heard = new CopyOnWriteArrayList<>();
         try (var messages = cache.pubSub("prices")) {
             messages.addListener(new RedisPubSubAdapter<>() {

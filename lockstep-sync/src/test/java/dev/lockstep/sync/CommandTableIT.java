@@ -47,6 +47,7 @@ class CommandTableIT {
 
     @Test
     void every_write_of_the_server_is_known() {
+        Releases.assumeRedis7("6.2 lists XGROUP without its subcommands");
         Set<String> unknown = new TreeSet<>(writes());
         unknown.removeIf(name -> ReplicatedCommand.of(words(name)) != null);
 
@@ -72,6 +73,7 @@ class CommandTableIT {
 
     @Test
     void the_keys_are_where_the_server_finds_them() {
+        Releases.assumeRedis7("6.2 refuses the examples that have newer options");
         List<String> wrong = new ArrayList<>();
         int compared = 0;
         for (String line : NeededRights.WRITES.lines().toList()) {

@@ -89,6 +89,7 @@ class PreflightIT {
     /** With the rights that the document names everything works, and without any of them the look before says so. */
     @Test
     void theRightsThatTheDocumentNamesAreNeededAndEnough() throws Exception {
+        Releases.assumeRedis7("6.2 has no ACL DRYRUN");
         List<String> rules = Files.readString(Path.of("..", "docs", "permissions.md"))
                 .lines()
                 .filter(line -> line.startsWith("ACL SETUSER copier "))

@@ -81,6 +81,7 @@ class SelectionIT {
     @ParameterizedTest
     @ValueSource(ints = {1, 3})
     void keysOfPatternsAreCopiedAndTheOthersLeftAsTheyAre(int shards) throws InterruptedException {
+        Releases.assumeRedis7("6.2 has no PEXPIRETIME");
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = shards == 1
                         ? LocalRedis.standalone().start()

@@ -38,6 +38,7 @@ class SourceTroubleIT {
 
     @Test
     void librariesThatOnlyTheTargetHasAreRemoved() throws InterruptedException {
+        Releases.assumeRedis7("6.2 has no functions");
         try (LocalDeployment source = LocalRedis.cluster().replicas(0).start();
                 LocalDeployment target = LocalRedis.standalone().start()) {
             load(source, "both", "f");

@@ -52,6 +52,7 @@ class SweepIT {
     @ParameterizedTest
     @ValueSource(ints = {0, 3})
     void theOnlyKeyThatExpiresHasItsTrueTime(int shards) throws InterruptedException {
+        Releases.assumeRedis7("6.2 has no PEXPIRETIME");
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = target(shards)) {
             source.primary().command("SET", "{k}lasting", "1");
@@ -67,6 +68,7 @@ class SweepIT {
 
     @Test
     void theOnlyKeyThatExpiresInAnotherDatabaseToo() throws InterruptedException {
+        Releases.assumeRedis7("6.2 has no PEXPIRETIME");
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = target(0)) {
             source.primary().command("SET", "moved", "1", "PXAT", TIME);
@@ -80,6 +82,7 @@ class SweepIT {
     @ParameterizedTest
     @ValueSource(ints = {0, 3})
     void theOnlyKeyThatDoesNotBelongThereIsRemoved(int shards) throws InterruptedException {
+        Releases.assumeRedis7("6.2 has no PEXPIRETIME");
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = target(shards)) {
             source.primary().command("SET", "{k}kept", "1");

@@ -51,6 +51,7 @@ class SyncAcceptanceIT {
 
     @Test
     void theCopyIsEqualInEveryType() throws Exception {
+        Releases.assumeRedis7("The test changes an expiry time by less than 6.2 can report");
         String[] names = (LONG ? PAIR : "cluster-cluster5").split("-", 2);
         try (LocalDeployment source = plan(names[0]).start();
                 LocalDeployment target = plan(names[1]).start()) {

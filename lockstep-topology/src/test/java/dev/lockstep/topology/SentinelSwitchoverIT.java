@@ -4,6 +4,7 @@ import static dev.lockstep.topology.Watched.at;
 import static dev.lockstep.topology.Watched.until;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.catchThrowableOfType;
+import static org.junit.jupiter.api.Assumptions.assumeFalse;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -187,6 +188,7 @@ class SentinelSwitchoverIT {
 
     @Test
     void without_the_rights_it_says_which_to_grant() {
+        assumeFalse(servers.serverVersion().startsWith("Redis 6."), "6.2 cannot deny a single subcommand");
         for (LocalServer node : servers.dataNodes()) {
             node.command("ACL SETUSER app on >data-secret ~* +@all -client|pause".split(" "));
         }

@@ -86,6 +86,7 @@ class VerifyIT {
     @Test
     @Tag("long")
     void eachKindOfDifferenceIsFoundAloneAndNamed() throws InterruptedException {
+        Releases.assumeRedis7("6.2 has no PEXPIRETIME");
         List<String> wrong = new ArrayList<>();
         List<Change> changes = new ArrayList<>(Change.ALL);
         if (fieldsExpire()) {

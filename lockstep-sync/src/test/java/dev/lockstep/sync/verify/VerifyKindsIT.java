@@ -160,6 +160,7 @@ class VerifyKindsIT {
 
     @Test
     void functionsAreCompared() throws InterruptedException {
+        Releases.assumeRedis7("6.2 has no functions");
         single.primary().command("FUNCTION", "LOAD", LIBRARY);
         try {
             assertThat(between(single, group).run().functions()).containsExactly("library lib: missing in the target");
@@ -296,6 +297,7 @@ class VerifyKindsIT {
 
     @Test
     void aGroupThatDoesNotKnowHowManyItReadIsNotAccused() throws InterruptedException {
+        Releases.assumeRedis7("6.2 does not count what groups read");
         try (Writes writes = new Writes(single)) {
             // As replicas of a 7.0 server have it
             DataSet.run(writes, "XGROUP SETID stream:groups g1 5-3");
@@ -310,6 +312,7 @@ class VerifyKindsIT {
 
     @Test
     void aServerThatTellsOnlyHowMuchIsLeftIsComparedByThat() throws InterruptedException {
+        Releases.assumeRedis7("6.2 has no PEXPIRETIME to rename");
         try (LocalDeployment old = LocalRedis.standalone()
                         .config("rename-command", "PEXPIRETIME \"\"")
                         .start();
@@ -332,6 +335,7 @@ class VerifyKindsIT {
 
     @Test
     void theRightsThatTheDocumentNamesAreEnough() throws IOException, InterruptedException {
+        Releases.assumeRedis7("6.2 cannot grant some of these commands");
         String document = Files.readString(Path.of("..", "docs", "permissions.md"));
         String rule = document.lines()
                 .filter(line -> line.startsWith("ACL SETUSER reader "))

@@ -6,6 +6,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.Contents;
+import dev.lockstep.sync.Releases;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
@@ -59,6 +60,7 @@ class ReplicationStreamIT {
 
     @Test
     void a_target_of_one_shard_becomes_equal_in_all_databases() {
+        Releases.assumeRedis7("6.2 sends fewer commands than the test wants to see");
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone().start();
                 Replay replay = toOne(target);
@@ -83,6 +85,7 @@ class ReplicationStreamIT {
 
     @Test
     void a_cluster_becomes_equal_though_its_keys_lie_in_many_slots() {
+        Releases.assumeRedis7("6.2 has no PEXPIRETIME");
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target =
                         LocalRedis.cluster().shards(3).replicas(0).start()) {
@@ -110,6 +113,7 @@ class ReplicationStreamIT {
 
     @Test
     void with_a_grace_everything_expires_later_by_it_and_nothing_else_differs() {
+        Releases.assumeRedis7("6.2 has no PEXPIRETIME");
         try (LocalDeployment source = LocalRedis.standalone().start();
                 LocalDeployment target = LocalRedis.standalone().start();
                 Replay replay = toOne(target);

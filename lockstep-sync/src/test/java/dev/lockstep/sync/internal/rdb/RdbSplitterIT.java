@@ -75,6 +75,7 @@ class RdbSplitterIT {
 
     @Test
     void whatIsCutAndRestoredIsTheSame() throws Exception {
+        Releases.assumeRedis7("6.2 has no enable-debug-command");
         try (LocalDeployment from =
                         plan().config("maxmemory-policy", "allkeys-lfu").start();
                 LocalDeployment to = startTarget();
@@ -246,6 +247,7 @@ class RdbSplitterIT {
 
     @Test
     void aDamagedSnapshotOfAServerIsToldOrWalkedOver() throws Exception {
+        Releases.assumeRedis7("6.2 has no enable-debug-command");
         try (LocalDeployment from = plan().start();
                 Server source = Server.of(from)) {
             new EveryEncoding(source.sync(), Releases.knows(from, "HPEXPIREAT")).write();
