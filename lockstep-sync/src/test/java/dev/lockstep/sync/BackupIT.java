@@ -7,6 +7,7 @@ import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.archive.BackupFolder;
+import dev.lockstep.sync.internal.archive.MadeBackup;
 import dev.lockstep.sync.internal.spool.Spool;
 import dev.lockstep.topology.Deployment;
 import java.io.IOException;
@@ -233,12 +234,12 @@ class BackupIT {
             backup.every(second).once();
             assertThat(files(".base.rdb")).hasSize(2);
 
-            Path uploads = Files.createDirectory(temp.resolve("uploads"));
+            Path uploads = temp.resolve("uploads");
             source.primary().command("SET", "a", "2");
             letPass(second);
             backup.keep(second)
                     .every(second)
-                    .after(List.of("cp", "--parents", "-t", uploads.toString()))
+                    .after(MadeBackup.uploadTo(uploads))
                     .once();
             assertThat(first).doesNotExist();
             assertThat(uploads.resolve(folder().relativize(first))).isNotEmptyFile();
@@ -294,8 +295,7 @@ class BackupIT {
     @Test
     void oldRunsAreDeletedAndClosedFilesHandedOn() throws Exception {
         Path copy = Files.createDirectory(temp.resolve("copy"));
-        List<String> upload =
-                List.of("sh", "-c", "[ -e \"$0/../up\" ] && cp --parents -- \"$1\" \"$0\"", copy.toString());
+        List<String> upload = List.of("sh", "-c", "[ -e \"$0/../up\" ] && " + MadeBackup.UPLOAD, copy.toString());
         try (LocalDeployment source = quick(LocalRedis.standalone()).start();
                 LocalDeployment target = LocalRedis.standalone().start()) {
             Backup backup = RunningBackup.of(source, folder())

@@ -25,6 +25,10 @@ import java.util.stream.Stream;
 
 /** Writes the folder of a backup with the product's writers, for a source that the test plays. Its clock moves only when told. */
 public final class MadeBackup implements AutoCloseable {
+
+    /** For sh: copies the file $1 into the folder $0. */
+    public static final String UPLOAD = "to=\"$0/$1\" && mkdir -p \"${to%/*}\" && cp \"$1\" \"$to\"";
+
     public static final Instant START = Instant.parse("2026-01-05T10:00:00Z");
 
     public final Path folder;
@@ -148,8 +152,9 @@ public final class MadeBackup implements AutoCloseable {
         Retention.apply(backup, horizon, Set.of());
     }
 
+    /** A program for {@code --after} that copies each file to the same path in that folder. Only GNU's cp has {@code --parents}. */
     public static List<String> uploadTo(Path copy) throws IOException {
-        return List.of("cp", "--parents", "-t", Files.createDirectories(copy).toString());
+        return List.of("sh", "-c", UPLOAD, Files.createDirectories(copy).toString());
     }
 
     /** Ends in good order. */
