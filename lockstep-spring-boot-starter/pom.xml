@@ -15,7 +15,7 @@
   <properties>
     <module.name>dev.lockstep.spring</module.name>
     <!-- The oldest release that the starter works with: what is compiled against it also runs on later ones, and an
-         application's own release of Spring Boot takes the place of this one. .ci/spring-tests tests the others. -->
+         application's own release of Spring Boot takes the place of this one. .ci/parts/spring-tests tests the others. -->
     <spring-boot.version>3.5.16</spring-boot.version>
     <!-- What that release brings. -->
     <lettuce.version>6.6.0.RELEASE</lettuce.version>
@@ -224,7 +224,7 @@
               <rules>
                 <requireUpperBoundDeps>
                   <excludes>
-                    <!-- An application's Spring Boot chooses: .ci/frameworks runs the client's tests with these. -->
+                    <!-- An application's Spring Boot chooses: .ci/parts/frameworks runs the client's tests with these. -->
                     <exclude>io.lettuce:lettuce-core</exclude>
                     <exclude>io.netty:netty-common</exclude>
                     <exclude>io.netty:netty-handler</exclude>

@@ -1,4 +1,4 @@
-// Brings about each state on real servers, and checks what the page of a real watch shows. .ci/page runs it.
+// Brings about each state on real servers, and checks what the page of a real watch shows. .ci/parts/page runs it.
 
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';

@@ -146,7 +146,7 @@ class DocumentsTest {
         List<String> shown = JAVA.matcher(Repository.read(document))
                 .results()
                 .map(block -> block.group(1).strip())
-                // .ci/spring runs the first of these. The other is a sketch of an annotation.
+                // .ci/parts/spring runs the first of these. The other is a sketch of an annotation.
                 .filter(block -> !block.contains("@Cacheable") && !block.contains("@WithLocalRedis"))
                 .toList();
 

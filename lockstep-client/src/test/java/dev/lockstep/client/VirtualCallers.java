@@ -10,7 +10,7 @@ import org.junit.jupiter.api.extension.ReflectiveInvocationContext;
 
 /**
  * Runs every test on a virtual thread, which needs Java 21, except those tagged {@link #NOT_FOR_THEM}. JUnit takes it up where
- * extensions are detected by themselves, as {@code .ci/frameworks} has it; else tests run as usual.
+ * extensions are detected by themselves, as {@code .ci/parts/frameworks} has it; else tests run as usual.
  */
 public final class VirtualCallers implements InvocationInterceptor {
 

@@ -20,7 +20,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Applications behind the real HAProxy and twemproxy, and on the real Kvrocks. {@code .ci/proxies} names the programs. */
+/** Applications behind the real HAProxy and twemproxy, and on the real Kvrocks. {@code .ci/parts/proxies} names the programs. */
 @Tag("full")
 class ProxiesIT {
 

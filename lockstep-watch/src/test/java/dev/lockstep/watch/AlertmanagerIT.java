@@ -23,7 +23,7 @@ import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.condition.EnabledIfSystemProperty;
 import org.junit.jupiter.api.io.TempDir;
 
-/** Alarms at a real Alertmanager, and at the receiver behind it. {@code .ci/alerts} names the program. */
+/** Alarms at a real Alertmanager, and at the receiver behind it. {@code .ci/parts/alerts} names the program. */
 @Tag("full")
 @EnabledIfSystemProperty(named = "lockstep.alertmanager", matches = ".+")
 class AlertmanagerIT {

@@ -14,7 +14,7 @@ import java.util.regex.Pattern;
 import java.util.stream.Stream;
 import org.junit.jupiter.api.Test;
 
-/** Checks the page's sources for what needs no browser. {@code .ci/page} checks the rest. */
+/** Checks the page's sources for what needs no browser. {@code .ci/parts/page} checks the rest. */
 class PageWordsTest {
 
     private static final Path PAGE = Path.of("src/main/resources/dev/lockstep/watch/page");

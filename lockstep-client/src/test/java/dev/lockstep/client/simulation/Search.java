@@ -7,7 +7,7 @@ import java.util.function.Predicate;
 import java.util.stream.LongStream;
 import org.slf4j.LoggerFactory;
 
-/** Looks for a seed that breaks a promise. .ci/mistakes starts it without Maven, which would take longer than most searches. */
+/** Looks for a seed that breaks a promise. .ci/parts/mistakes starts it without Maven, which would take longer than most searches. */
 final class Search {
 
     private Search() {}

@@ -9,7 +9,7 @@ import java.util.List;
 import java.util.concurrent.Callable;
 
 /**
- * A reader of files, for Jazzer. {@code .ci/fuzz} finds each method {@code static FuzzTarget NAME()} in the tests of this module.
+ * A reader of files, for Jazzer. {@code .ci/parts/fuzz} finds each method {@code static FuzzTarget NAME()} in the tests of this module.
  *
  * @param seeds sound inputs, from which the fuzzer starts
  * @param reader returns, or refuses with a message that has the path of its folder. All else is a finding

@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<!-- What the starter's tests need, in the versions that a release of Spring Boot 4 chooses. .ci/spring-tests sets work and tests. -->
+<!-- What the starter's tests need, in the versions that a release of Spring Boot 4 chooses. .ci/parts/spring-tests sets work and tests. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance" xsi:schemaLocation="http://maven.apache.org/POM/4.0.0 http://maven.apache.org/xsd/maven-4.0.0.xsd">
   <modelVersion>4.0.0</modelVersion>
 
@@ -149,7 +149,7 @@
             <!-- -DskipTests is meant for the modules that are built first. -->
             <skipTests>false</skipTests>
             <test>${tests}</test>
-            <workingDirectory>${project.basedir}/../../lockstep-spring-boot-starter</workingDirectory>
+            <workingDirectory>${project.basedir}/../../../lockstep-spring-boot-starter</workingDirectory>
             <!-- The rest is as in the starter's own build. -->
             <argLine>-XX:TieredStopAtLevel=1 -XX:+UseSerialGC</argLine>
             <properties>

@@ -9,7 +9,7 @@
   <packaging>pom</packaging>
 
   <modules>
-    <module>../..</module>
+    <module>../../..</module>
     <module>pom.xml</module>
   </modules>
 </project>
