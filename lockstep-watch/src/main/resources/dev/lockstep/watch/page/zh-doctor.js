@@ -1,8 +1,8 @@
 // The findings of lockstep-doctor, in Chinese. sentences.js explains the form.
 
 export default String.raw`
-it does not offer {}
-    它不提供 {1}
+it does not offer {}: {}
+    它不提供 {1}：{2}
 its user lacks the permission {}
     所用的用户缺少 {1} 权限
 it did not answer in time
@@ -85,8 +85,6 @@ When that machine dies, all copies of its data die together
     这台机器宕机时，它的每一份数据都会同时失效
 Move a replica to another machine
     请把一个副本迁到另一台机器上
-does not resolve
-    无法解析
 its address cannot be reached from here, and no primary says how it is
     从这里访问不到它的地址，也没有主节点报告它的状态
 its address cannot be reached from here; its primary says that it is in step
