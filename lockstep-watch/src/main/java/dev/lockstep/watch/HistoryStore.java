@@ -2,13 +2,10 @@ package dev.lockstep.watch;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.nio.file.StandardCopyOption.REPLACE_EXISTING;
-import static java.nio.file.StandardOpenOption.CREATE;
-import static java.nio.file.StandardOpenOption.WRITE;
 
+import dev.lockstep.topology.internal.FolderLock;
 import java.io.IOException;
 import java.io.UncheckedIOException;
-import java.nio.channels.FileChannel;
-import java.nio.channels.OverlappingFileLockException;
 import java.nio.file.Files;
 import java.nio.file.NoSuchFileException;
 import java.nio.file.Path;
@@ -83,30 +80,19 @@ final class HistoryStore implements AutoCloseable {
     private record Header(int format) {}
 
     private final Path folder;
-    private final FileChannel lock;
+    private final FolderLock lock;
     private boolean failing;
 
     /** Makes the folder if it is missing, and locks it. */
     HistoryStore(Path folder) {
         this.folder = folder;
         try {
-            lock = FileChannel.open(Files.createDirectories(folder).resolve("lock"), CREATE, WRITE);
-            if (!isLocked()) {
-                lock.close();
-                throw new IOException("another watch uses it");
-            }
+            Path file = Files.createDirectories(folder).toRealPath().resolve("lock");
+            lock = FolderLock.take(file, pid -> new IOException("another watch uses it"));
         } catch (IOException e) {
             String why = e.getClass() == IOException.class ? e.getMessage() : e.toString();
             throw new UncheckedIOException(
                     "Cannot keep the history in " + folder + " (" + why + "). Name another folder with --history", e);
-        }
-    }
-
-    private boolean isLocked() throws IOException {
-        try {
-            return lock.tryLock() != null;
-        } catch (OverlappingFileLockException inThisProcess) {
-            return false;
         }
     }
 

@@ -5,8 +5,10 @@ import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
 import dev.lockstep.watch.HistoryStore.Stored;
 import java.io.IOException;
+import java.nio.channels.FileChannel;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.StandardOpenOption;
 import java.time.Instant;
 import java.util.List;
 import java.util.Set;
@@ -151,6 +153,36 @@ class HistoryTest {
             Files.writeString(file(), "{\"format\":2}");
             assertThatThrownBy(() -> store.load("shop")).hasMessageContaining("format 2 of a newer release");
             assertThatThrownBy(() -> new HistoryStore(folder)).hasMessageContaining("another watch uses it");
+        }
+    }
+
+    @Test
+    void theFirstWatchKeepsItsLockWhenASecondOneInItsProcessIsRefused() throws Exception {
+        try (HistoryStore store = new HistoryStore(folder)) {
+            store.save("shop", Stored.EMPTY);
+            assertThatThrownBy(() -> new HistoryStore(folder.resolve(".")))
+                    .hasMessageContaining("another watch uses it");
+            Process other = new ProcessBuilder(
+                            Path.of(System.getProperty("java.home"), "bin", "java")
+                                    .toString(),
+                            "-cp",
+                            System.getProperty("java.class.path"),
+                            OtherProcess.class.getName(),
+                            folder.resolve("lock").toString())
+                    .redirectErrorStream(true)
+                    .start();
+            assertThat(other.getInputStream()).hasContent("locked");
+            other.waitFor();
+        }
+        new HistoryStore(folder).close();
+    }
+
+    /** Says whether a file is locked. */
+    static final class OtherProcess {
+        public static void main(String[] arguments) throws IOException {
+            try (FileChannel channel = FileChannel.open(Path.of(arguments[0]), StandardOpenOption.WRITE)) {
+                System.out.print(channel.tryLock() == null ? "locked" : "free");
+            }
         }
     }
 
