@@ -50,6 +50,9 @@ final class LossCheck {
     /** How many keys went between two censuses, and how many of them lapsed in a millisecond. */
     private record Fall(long keys, double lapses) {}
 
+    /** Why data was lost, how many keys were left, and how many writes are lost at least. */
+    private record Damage(String cause, long keysAfter, long writes) {}
+
     private final Deque<Writing> writings = new ArrayDeque<>();
     private final Deque<Fall> falls = new ArrayDeque<>();
 
@@ -63,6 +66,12 @@ final class LossCheck {
         this.last = stored;
         this.slots = slots;
         this.stored = true;
+    }
+
+    /** The last census that has counted the keys; null if there is none. */
+    @Nullable
+    Census last() {
+        return last;
     }
 
     /** Takes a census that has counted the keys. Returns what was lost since the last one, or null. */
@@ -114,56 +123,88 @@ final class LossCheck {
     }
 
     private @Nullable Loss lost(Census before, Census now, double stayed, Shard shard) {
-        boolean sameProcess = now.isSameProcess(before);
-        boolean restarted = now.hasRestartedSince(before);
-        long expected = Math.round(before.keys() * stayed) - mayHaveLapsed(before, now, sameProcess, restarted);
-        // Applications may have filled it again. A full copy also sets this figure, but then the history has a parent.
-        long after = restarted && now.loaded() >= 0 && now.cut() < 0 ? Math.min(now.loaded(), now.keys()) : now.keys();
-        boolean continues = !before.history().isEmpty() && before.history().equals(now.parent());
-        List<Writing> unkept = continues
+        long expected = Math.round(before.keys() * stayed) - mayHaveLapsed(before, now);
+        Damage damage = damage(before, now, expected);
+        if (damage == null) {
+            return null;
+        }
+        List<Writing> unkept = unkept(before, now);
+        long keptUntil = unkept.isEmpty() ? before.at() : unkept.get(0).from();
+        return new Loss(
+                Loss.second(now.at()),
+                shard.name(),
+                shard.label(),
+                now.server(),
+                damage.cause,
+                before.keys(),
+                damage.keysAfter,
+                damage.writes,
+                Loss.second(keptUntil));
+    }
+
+    /** @param expected how many keys the shard should have at least, unless applications have deleted some */
+    private @Nullable Damage damage(Census before, Census now, long expected) {
+        long writes = lostWrites(before, now);
+        long flushed = now.isSameProcess(before) ? flushed(before, now, expected) : 0;
+        if (flushed > 0) {
+            return new Damage(Loss.FLUSH, before.keys() - flushed, writes);
+        }
+        if (goesOn(before, now)) {
+            return null;
+        }
+        Damage possible = new Damage(causeOfBreak(before, now), keysAtStart(before, now), writes);
+        if (isSuccessor(before, now) && now.cut() >= before.offset()) {
+            // It had all of that census, so only a late flush is left.
+            return expected >= FEW && possible.keysAfter < expected / 10 ? possible : null;
+        }
+        if (stored) {
+            // Applications may have deleted much in the meantime.
+            return possible.keysAfter < expected / 2.0 ? possible : null;
+        }
+        return confirmed(possible, before, now, expected);
+    }
+
+    /** Why the primary does not go on where the last census stood. */
+    private String causeOfBreak(Census before, Census now) {
+        if (stored) {
+            return Loss.UNSEEN;
+        }
+        return now.hasRestartedSince(before) || isReloaded(before, now) ? Loss.RESTART : Loss.FAILOVER;
+    }
+
+    /** Applications may have filled a restarted server again. A full copy also counts loaded keys, but then the history has a parent. */
+    private static long keysAtStart(Census before, Census now) {
+        boolean loadedFiles = now.hasRestartedSince(before) && now.loaded() >= 0 && now.cut() < 0;
+        return loadedFiles ? Math.min(now.loaded(), now.keys()) : now.keys();
+    }
+
+    /** The damage of a restart or a failover that this process has seen; null unless the memory, the stream or the keys show it. */
+    private @Nullable Damage confirmed(Damage possible, Census before, Census now, long expected) {
+        if (now.mayLackChanges(before) && expected >= before.keys() * 0.9 && hasShrunk(before, now)) {
+            return before.aofBytes() < 0 ? new Damage(possible.cause, possible.keysAfter, before.changes()) : possible;
+        }
+        boolean deleted =
+                now.hasRestartedSince(before) && hasLoggedDeletions(before, now, expected - possible.keysAfter);
+        return possible.writes > 0 || (isTooFew(possible.keysAfter, expected) && !deleted) ? possible : null;
+    }
+
+    private static boolean isSuccessor(Census before, Census now) {
+        return !before.history().isEmpty() && before.history().equals(now.parent());
+    }
+
+    /** The intervals with writes that a promoted replica lacks. */
+    private List<Writing> unkept(Census before, Census now) {
+        return isSuccessor(before, now)
                 ? writings.stream().filter(each -> each.beyond(now.cut()) > 0).toList()
                 : List.of();
-        long writes = unkept.stream().mapToLong(each -> each.beyond(now.cut())).sum();
-        if (writes < MANY && (unkept.isEmpty() || before.at() - unkept.get(0).until() < FAR_BEHIND_MILLIS)) {
-            writes = 0;
-        }
+    }
 
-        String cause = stored ? Loss.UNSEEN : restarted || isReloaded(before, now) ? Loss.RESTART : Loss.FAILOVER;
-        boolean isLost;
-        long flushed = sameProcess ? flushed(before, now, expected) : 0;
-        if (flushed > 0) {
-            cause = Loss.FLUSH;
-            after = before.keys() - flushed;
-            isLost = true;
-        } else if (goesOn(before, now)) {
-            isLost = false;
-        } else if (continues
-                && now.cut() >= before.offset()) { // it had all of that census, so only a late flush is left
-            isLost = expected >= FEW && after < expected / 10;
-        } else if (stored) { // applications may have deleted much in the meantime
-            isLost = after < expected / 2.0;
-        } else {
-            boolean shrunk = now.mayLackChanges(before) && expected >= before.keys() * 0.9 && hasShrunk(before, now);
-            if (shrunk && before.aofBytes() < 0) {
-                writes = before.changes();
-            }
-            isLost = shrunk
-                    || writes > 0
-                    || (isTooFew(after, expected) && !(restarted && hasLoggedDeletions(before, now, expected - after)));
-        }
-        long kept = unkept.isEmpty() ? before.at() : unkept.get(0).from();
-        return isLost
-                ? new Loss(
-                        Loss.second(now.at()),
-                        shard.name(),
-                        shard.label(),
-                        now.server(),
-                        cause,
-                        before.keys(),
-                        after,
-                        writes,
-                        Loss.second(kept))
-                : null;
+    /** How many writes a promoted replica lacks; 0 for the few that even a replica in step may lack. */
+    private long lostWrites(Census before, Census now) {
+        List<Writing> unkept = unkept(before, now);
+        long writes = unkept.stream().mapToLong(each -> each.beyond(now.cut())).sum();
+        boolean wasFarBehind = !unkept.isEmpty() && before.at() - unkept.get(0).until() >= FAR_BEHIND_MILLIS;
+        return writes >= MANY || wasFarBehind ? writes : 0;
     }
 
     /** Each key that was deleted after the last census is in the append-only file. */
@@ -214,8 +255,10 @@ final class LossCheck {
     }
 
     /** How many keys may have expired or been evicted. A new primary has not counted all of these. */
-    private long mayHaveLapsed(Census before, Census now, boolean sameProcess, boolean restarted) {
-        long counted = sameProcess ? now.lapsed() - before.lapsed() : restarted ? now.lapsed() : 0;
+    private long mayHaveLapsed(Census before, Census now) {
+        long counted = now.isSameProcess(before)
+                ? now.lapsed() - before.lapsed()
+                : now.hasRestartedSince(before) ? now.lapsed() : 0;
         double time = Math.max(0, now.at() - before.at());
         double byRate = time * falls.stream().mapToDouble(Fall::lapses).max().orElse(0);
         double byTtl =

@@ -48,9 +48,6 @@ final class ShardData {
     private long seenAt;
     private long doubtedAt;
 
-    /** The last census that has the keys. */
-    private @Nullable Census counted;
-
     /** The last census of this run. */
     private @Nullable Census last;
 
@@ -66,7 +63,7 @@ final class ShardData {
         slots = saved.slots;
         seenAt = saved.seenAt;
         doubtedAt = saved.doubtedAt;
-        counted = saved.counted == null || saved.counted.keys() < 0 ? null : saved.counted;
+        Census counted = saved.counted == null || saved.counted.keys() < 0 ? null : saved.counted;
         check = new LossCheck(counted, slots.stream().mapToInt(SlotRange::size).sum());
         for (Range range : Range.values()) {
             series.put(range, new Series(range, saved.series.get(range.word)));
@@ -97,8 +94,7 @@ final class ShardData {
         if (census.keys() < 0) {
             return null;
         }
-        Census replaced = counted;
-        counted = census;
+        Census replaced = counted();
         if (former == null
                 && before != null
                 && replaced != null
@@ -130,6 +126,7 @@ final class ShardData {
             return null;
         }
         former = null;
+        Census counted = counted();
         boolean isBack = counted != null
                 && counted.isSameProcess(replaced.census)
                 && counted.history().equals(replaced.census.history());
@@ -167,9 +164,10 @@ final class ShardData {
         return last;
     }
 
+    /** The last census that has the keys. */
     @Nullable
     Census counted() {
-        return counted;
+        return check.last();
     }
 
     /** The fewest keys of each step that ends after a moment. */
@@ -183,6 +181,7 @@ final class ShardData {
 
     /** The most keys that it has had since a moment, unless the applications have deleted them. */
     long mostKeys(long since, long now) {
+        Census counted = counted();
         long present = counted == null ? 0 : counted.keys();
         return Math.max(
                 present,
@@ -219,6 +218,6 @@ final class ShardData {
     Saved saved() {
         Map<String, Series.Saved> steps = new HashMap<>();
         series.forEach((range, each) -> steps.put(range.word, each.saved()));
-        return new Saved(slots, seenAt, doubtedAt, counted, steps);
+        return new Saved(slots, seenAt, doubtedAt, counted(), steps);
     }
 }
