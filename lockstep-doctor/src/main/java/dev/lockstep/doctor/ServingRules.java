@@ -5,6 +5,7 @@ import static dev.lockstep.doctor.Question.INFO;
 import static dev.lockstep.doctor.Question.SETTINGS;
 
 import dev.lockstep.doctor.Rule.Notes;
+import dev.lockstep.doctor.internal.NoPrimary;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.Keyspace;
@@ -23,7 +24,7 @@ final class ServingRules {
     private static final long APART_MILLIS = 2_000;
 
     static final List<Rule> ALL = List.of(
-            Rule.now("no-primary", Set.of(), ServingRules::noPrimary),
+            Rule.now(NoPrimary.CODE, Set.of(), ServingRules::noPrimary),
             Rule.now("writes-refused", Set.of(INFO), ServingRules::writesRefused),
             Rule.now("two-primaries", Set.of(), ServingRules::twoPrimaries),
             Rule.now("replica-down", Set.of(), ServingRules::replicaDown),
@@ -39,7 +40,7 @@ final class ServingRules {
     private ServingRules() {}
 
     private static void noPrimary(ObservedFacts facts, Notes notes) {
-        String matters = "No application can write, and most cannot read";
+
         if (!facts.problem().isEmpty()) {
             String cures = facts.shards().stream()
                     .flatMap(shard -> OutageCures.ofPrimary(facts, shard).stream())
@@ -47,7 +48,7 @@ final class ServingRules {
             notes.error(
                     Place.DEPLOYMENT,
                     facts.problem(),
-                    matters,
+                    NoPrimary.MATTERS,
                     cures.isEmpty() ? "Fix what is named here; other findings may say why" : cures);
             return;
         }
@@ -74,9 +75,7 @@ final class ServingRules {
                     : empty
                             ? " of shard " + shard.name()
                             : " for slots " + SlotRange.text(shard.shard().slots());
-            String why = primary == null
-                    ? ""
-                    : ": " + primary.address() + ", " + primary.node().problem();
+
             // Until it has its data it shows a history of its own, and so does not count as the primary.
             Optional<Server> loading = shard.all()
                     .filter(server -> server.isPrimary() && server.info().is("loading", "1"))
@@ -85,11 +84,11 @@ final class ServingRules {
                     empty ? Severity.WARN : Severity.ERROR, // without slots it has no keys either
                     primary == null ? shard.where() : primary.where(),
                     loading.map(server -> server.where() + " is loading its data, so no primary serves" + whose)
-                            .orElse("no primary answers" + whose + why),
-                    empty ? "No key is concerned" : matters,
+                            .orElse(NoPrimary.seen(whose, primary == null ? null : primary.node())),
+                    empty ? "No key is concerned" : NoPrimary.MATTERS,
                     loading.map(server -> WriteCheck.AWAIT_LOADING)
                             .or(() -> OutageCures.ofPrimary(facts, shard))
-                            .orElse("Start it, or see why no replica takes over: the other findings may say it"));
+                            .orElse(NoPrimary.CURE));
         }
     }
 

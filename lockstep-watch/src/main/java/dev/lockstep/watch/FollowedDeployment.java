@@ -6,6 +6,7 @@ import dev.lockstep.doctor.Observation;
 import dev.lockstep.doctor.Observatory;
 import dev.lockstep.doctor.Promises;
 import dev.lockstep.doctor.Severity;
+import dev.lockstep.doctor.internal.NoPrimary;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
@@ -224,14 +225,14 @@ final class FollowedDeployment {
                     && history.since(primary.address().toString(), now) <= now - SILENT_MILLIS) {
                 String address = primary.address().toString();
                 found.add(new Finding(
-                        Undecided.NO_PRIMARY,
+                        NoPrimary.CODE,
                         Severity.ERROR,
                         address,
                         shard.name(),
                         address,
-                        "no primary answers: " + address + ", " + primary.problem(),
-                        "No application can write, and most cannot read",
-                        "Start it, or see why no replica takes over: the other findings may say it"));
+                        NoPrimary.seen("", primary),
+                        NoPrimary.MATTERS,
+                        NoPrimary.CURE));
             }
         }
         return found;

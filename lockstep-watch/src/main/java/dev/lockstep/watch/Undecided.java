@@ -3,6 +3,7 @@ package dev.lockstep.watch;
 import dev.lockstep.doctor.Finding;
 import dev.lockstep.doctor.NotChecked;
 import dev.lockstep.doctor.Severity;
+import dev.lockstep.doctor.internal.NoPrimary;
 import dev.lockstep.topology.SentinelView;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
@@ -15,8 +16,6 @@ import java.util.stream.Stream;
 
 /** Keeps the findings that an examination could not check again. To resolve one of them would claim what nobody has seen. */
 final class Undecided {
-
-    static final String NO_PRIMARY = "no-primary";
 
     /** These say that a server is silent, so its silence decides them. */
     private static final Set<String> OF_SILENCE = Set.of(ReplicaRules.DOWN, "sentinel-down");
@@ -57,19 +56,19 @@ final class Undecided {
     List<Finding> ofPresent(List<Issue> before, List<Finding> found, List<NotChecked> notChecked) {
         List<Issue> kept = before.stream()
                 .filter(old -> isUndecided(old)
-                        || (!old.code().equals(NO_PRIMARY)
+                        || (!old.code().equals(NoPrimary.CODE)
                                 && !OF_SILENCE.contains(old.code())
                                 && isAmong(old, notChecked)))
                 .toList();
         List<Issue> outages =
-                kept.stream().filter(old -> old.code().equals(NO_PRIMARY)).toList();
+                kept.stream().filter(old -> old.code().equals(NoPrimary.CODE)).toList();
         return with(found.stream().filter(finding -> !isTold(finding, outages)).toList(), kept.stream());
     }
 
     private boolean isUndecided(Issue old) {
         if (topology.version() == 0) { // no primary has answered since the start
             return old.server() == null
-                    ? !old.code().equals(NO_PRIMARY) || old.shard() != null
+                    ? !old.code().equals(NoPrimary.CODE) || old.shard() != null
                     : !answering.contains(old.server());
         }
         if (!silent.contains(old.server()) || OF_SILENCE.contains(old.code())) {
@@ -90,7 +89,7 @@ final class Undecided {
         return switch (finding.code()) {
             case ReplicaRules.DOWN ->
                 outages.stream().anyMatch(old -> finding.where().equals(old.server()));
-            case NO_PRIMARY ->
+            case NoPrimary.CODE ->
                 finding.shard() == null
                         ? topology.version() == 0 && outages.size() >= Math.max(1, knownShards)
                         : outages.stream()

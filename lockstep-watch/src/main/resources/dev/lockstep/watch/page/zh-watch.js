@@ -247,7 +247,7 @@ If you have removed it, start watch with --accept {}
     如果是你移除了它，请在启动 watch 时加上 --accept {1}
 it restarted at {}, and does not show whether its files had its last changes
     它在 {1} 重启，无法看出它的文件是否包含最后的修改
-no primary answers: {}, {}
++ no primary answers: {}, {}
     没有主节点响应：{1}，{2}
 the slots of primary {} went to other shards without their keys
     主节点 {1} 的槽位转给了其他分片，键却没有迁过去
