@@ -1,7 +1,7 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.outlet.TargetTopology;
-import dev.lockstep.sync.internal.server.ServerLinkOpener;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.Shards;
 import dev.lockstep.sync.internal.shard.ShardArrival;
 import dev.lockstep.sync.internal.source.PsyncName;
 import dev.lockstep.sync.internal.source.PsyncSource;
@@ -15,8 +15,6 @@ import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Role;
 import dev.lockstep.topology.Shard;
-import dev.lockstep.topology.TopologyWatcher;
-import io.netty.channel.EventLoopGroup;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.function.LongSupplier;
@@ -27,21 +25,13 @@ final class Arrivals {
 
     private static final Duration SOURCE_PATIENCE = Duration.ofSeconds(60);
 
-    private final Deployment source;
-    private final TopologyWatcher watcher;
-    private final EventLoopGroup loops;
+    private final ServerAccess source;
     private final SourceSettings settings;
 
-    Arrivals(
-            Deployment source,
-            TopologyWatcher watcher,
-            EventLoopGroup loops,
-            String psyncCommand,
-            LongSupplier wallClock) {
+    Arrivals(ServerAccess source, String psyncCommand, LongSupplier wallClock) {
         this.source = source;
-        this.watcher = watcher;
-        this.loops = loops;
-        this.settings = SourceSettings.of("lockstep-sync", source.mode() == Deployment.Mode.SENTINEL, wallClock)
+        this.settings = SourceSettings.of(
+                        "lockstep-sync", source.deployment().mode() == Deployment.Mode.SENTINEL, wallClock)
                 .with(new PsyncName(psyncCommand));
     }
 
@@ -51,33 +41,32 @@ final class Arrivals {
     }
 
     PsyncSource source(String shard, Spool spool, SourceListener listener) {
-        return new PsyncSource(new ServerLinkOpener(source), loops.next(), nodesOf(shard), spool, settings, listener);
+        return new PsyncSource(source.opener(), source.loop(), nodesOf(shard), spool, settings, listener);
     }
 
     private PsyncSource.Nodes nodesOf(String name) {
         return new PsyncSource.Nodes() {
             @Override
             public @Nullable NodeAddress get() {
-                return watcher.current().shards().stream()
-                        .filter(shard -> shard.name().equals(name))
-                        .findFirst()
-                        .map(shard -> ReplicaLane.nodeOf(shard)
+                Shard shard = source.shard(name);
+                return shard == null
+                        ? null
+                        : Shards.nodeToReplicate(shard)
                                 .orElseThrow(() ->
-                                        new OperatorNeededException("no node answers: " + TargetTopology.seen(shard))))
-                        .orElse(null);
+                                        new OperatorNeededException("no node answers: " + Shards.describe(shard)));
             }
 
             @Override
             public boolean answers(NodeAddress node) {
-                return watcher.current().shards().stream()
+                return source.shards().stream()
                         .flatMap(shard -> shard.nodes())
                         .noneMatch(known -> known.address().equals(node) && !known.reachable());
             }
 
             @Override
             public boolean hasLeft(NodeAddress node) {
-                return watcher.current().shards().stream()
-                        .anyMatch(shard -> shard.name().equals(name) && goesOnWithout(shard, node));
+                Shard shard = source.shard(name);
+                return shard != null && goesOnWithout(shard, node);
             }
         };
     }

@@ -4,11 +4,11 @@ import dev.lockstep.sync.internal.archive.Archive;
 import dev.lockstep.sync.internal.archive.BackupFolder;
 import dev.lockstep.sync.internal.archive.MomentLog;
 import dev.lockstep.sync.internal.archive.Retention;
+import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
-import dev.lockstep.topology.TopologyWatcher;
 import java.io.IOException;
 import java.nio.file.Path;
 import java.time.Clock;
@@ -211,8 +211,8 @@ public final class Backup {
 
     private void connected(Task task) throws InterruptedException {
         try (NetworkThreads threads = NetworkThreads.start();
-                TopologyWatcher watcher = TopologyWatcher.open(source, threads.resources());
-                BackupSource servers = new BackupSource(source, watcher, choices)) {
+                ServerAccess access = ServerAccess.open(source, threads, "lockstep-moments");
+                BackupSource servers = new BackupSource(access, choices)) {
             task.run(servers);
         } catch (OperatorNeededException e) {
             throw SyncException.atStart(e);

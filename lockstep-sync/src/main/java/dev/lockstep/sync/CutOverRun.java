@@ -8,7 +8,6 @@ import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.Shard;
-import io.netty.channel.EventLoopGroup;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
@@ -72,12 +71,12 @@ final class CutOverRun implements AutoCloseable {
     /** What must stay the same from the beginning of an early comparison to the end of the cut-over. */
     private record Calm(long setbacks, Map<String, String> histories) {}
 
-    CutOver run(Proof proof, Duration hold, EventLoopGroup loops) throws InterruptedException {
+    CutOver run(Proof proof, Duration hold) throws InterruptedException {
         copy.awaitInStep();
         pause.checkSentinels();
         for (int attempt = 1; pause.pauses() && proof instanceof EarlyProof early; attempt++) {
             Calm before = calm();
-            EarlyProof.Comparison begun = early.begin(context.touched(), loops, told);
+            EarlyProof.Comparison begun = early.begin(context.touched(), context.target(), told);
             comparison = begun;
             if (begun == null) {
                 break;

@@ -11,9 +11,8 @@ import dev.lockstep.sync.internal.outlet.ReplicaWait;
 import dev.lockstep.sync.internal.outlet.Sweep;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
-import dev.lockstep.sync.internal.server.PassingErrors;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.List;
@@ -88,7 +87,7 @@ final class ExistingKeys {
         private boolean hasLeftovers;
 
         @Override
-        public void take(Replies node, TargetNode primary, int where, List<byte[]> all) {
+        public void take(ServerConnection node, TargetNode primary, int where, List<byte[]> all) {
             List<byte[]> page =
                     all.stream().filter(key -> Staging.kind(key) == null).toList();
             hasLeftovers |= page.size() < all.size();
@@ -143,7 +142,7 @@ final class ExistingKeys {
 
     private void flush() throws RetryLaterException, InterruptedException {
         for (TargetNode primary : primaries.all()) {
-            Replies node = primary.replies();
+            ServerConnection node = primary.connection();
             boolean keepsOwner = primary == primaries.of(0);
             CompletableFuture<Reply> begun = node.send(CommandWords.of("MULTI"));
             CompletableFuture<Reply> queued = node.send(CommandWords.of("FLUSHALL", "ASYNC"));
@@ -155,7 +154,7 @@ final class ExistingKeys {
             CompletableFuture<Reply> done = node.send(CommandWords.of("EXEC"));
             node.await(begun, CommandWords.of("MULTI"));
             if (node.awaitOrError(queued, CommandWords.of("FLUSHALL")) instanceof Reply.Failure failure
-                    && !PassingErrors.isPassing(failure)) {
+                    && !failure.isPassing()) {
                 // It is renamed or not permitted, and the server has dropped the transaction.
                 node.awaitOrError(done, CommandWords.of("EXEC"));
                 new Sweep(primaries, SlotSets.all(), Selection.ALL).all(-1);

@@ -8,8 +8,8 @@ import dev.lockstep.sync.internal.outlet.ReplicaWait;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.DivergenceException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.KeySlot;
@@ -84,10 +84,7 @@ final class HandOver implements AutoCloseable {
                     throw emptied();
                 }
                 forgotten = true;
-                primaries
-                        .records()
-                        .replies()
-                        .ask(CommandWords.of("DEL", context.own().records()));
+                primaries.records().connection().ask("DEL", context.own().records());
                 replicated.await(context::now);
             });
         } catch (RetryLaterException e) {
@@ -113,13 +110,13 @@ final class HandOver implements AutoCloseable {
     void removeTheRest() throws RetryLaterException, InterruptedException {
         withRetries(ATTEMPTS, primaries -> {
             ReplicaWait replicated = ReplicaWait.by(primaries, context);
-            Replies records = primaries.records().replies();
+            ServerConnection records = primaries.records().connection();
             List<CompletableFuture<Reply>> gone = new ArrayList<>();
             gone.add(records.send(CommandWords.of("UNLINK", context.own().doubts())));
             for (int slot = 0; slot < (primaries.isSharded() ? KeySlot.COUNT : 1); slot++) {
                 gone.add(primaries
                         .of(slot)
-                        .replies()
+                        .connection()
                         .send(CommandWords.of(
                                 "UNLINK",
                                 context.own().checkpoints(slot),
@@ -130,8 +127,7 @@ final class HandOver implements AutoCloseable {
             }
             keeper.rest(); // or it would take the missing lease for a loss
             context.ownership().register().leave(records);
-            records.ask(
-                    CommandWords.of("DEL", context.own().owner(), context.own().epoch()));
+            records.ask("DEL", context.own().owner(), context.own().epoch());
             replicated.await(context::now);
         });
     }

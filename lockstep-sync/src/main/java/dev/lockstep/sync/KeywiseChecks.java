@@ -59,7 +59,7 @@ final class KeywiseChecks {
                             + ", which a copy key by key needs",
                     "Ask its provider for one of the two"));
         }
-        if (server.mayEvict() && server.version().matches("redis ([1-6]\\.|7\\.0\\.).*")) {
+        if (server.mayEvict() && server.version().isRedisBefore(7, 2)) {
             findings.add(new Finding(
                     Weight.WARNING,
                     server.address() + " of the source evicts keys (maxmemory-policy " + server.text("maxmemory_policy")

@@ -7,9 +7,7 @@ import dev.lockstep.sync.internal.keywise.News;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.outlet.Throttle;
-import dev.lockstep.topology.Deployment;
-import dev.lockstep.topology.TopologyWatcher;
-import io.netty.channel.EventLoopGroup;
+import dev.lockstep.sync.internal.server.ServerAccess;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -51,7 +49,7 @@ final class KeywiseLane implements Lane, KeywiseProgress {
     }
 
     private final CopyWay way;
-    private final TopologyWatcher source;
+    private final ServerAccess source;
     private final CopyContext context;
     private final SyncListener listener;
     private final KeywiseCopy copy;
@@ -69,9 +67,7 @@ final class KeywiseLane implements Lane, KeywiseProgress {
 
     KeywiseLane(
             CopyWay way,
-            Deployment deployment,
-            TopologyWatcher source,
-            EventLoopGroup loops,
+            ServerAccess source,
             CopyContext context,
             Throttle throttle,
             Duration checkEvery,
@@ -81,14 +77,7 @@ final class KeywiseLane implements Lane, KeywiseProgress {
         this.context = context;
         this.listener = listener;
         this.copy = new KeywiseCopy(new KeywiseCopy.Setup(
-                deployment,
-                source,
-                loops,
-                context,
-                throttle,
-                Runtime.getRuntime().maxMemory(),
-                checkEvery,
-                this));
+                source, context, throttle, Runtime.getRuntime().maxMemory(), checkEvery, this));
         this.thread = new Thread(copy, "lockstep-copy-keywise");
         thread.setDaemon(true);
     }
@@ -143,8 +132,7 @@ final class KeywiseLane implements Lane, KeywiseProgress {
     }
 
     private List<Tally> current() {
-        return source.current().shards().stream()
-                .filter(shard -> !shard.slots().isEmpty())
+        return source.shardsWithSlots().stream()
                 .map(shard -> tally(shard.name()))
                 .toList();
     }

@@ -3,19 +3,17 @@ package dev.lockstep.sync;
 import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.internal.command.Selection;
-import dev.lockstep.sync.internal.custody.ShardNumbers;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.outlet.CopyNotes.Note;
 import dev.lockstep.sync.internal.outlet.CopyRecord;
 import dev.lockstep.sync.internal.outlet.CopyRegister;
 import dev.lockstep.sync.internal.outlet.DeploymentIdentity;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.server.ServerProbe;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.server.Shards;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import dev.lockstep.topology.Deployment;
-import dev.lockstep.topology.Shard;
-import dev.lockstep.topology.Topology;
-import io.netty.channel.EventLoopGroup;
+import dev.lockstep.topology.internal.ErrorCode;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -43,39 +41,35 @@ record KnownDeployment(
     private static final Logger LOG = LoggerFactory.getLogger(KnownDeployment.class);
 
     /** Whether a copy into this server's deployment was stopped because its source had lost its data. */
-    static boolean notesLoss(ServerProbe first, OwnKeys own) throws RetryLaterException, InterruptedException {
-        return first.text("HGET", own.checkpoints(0), Note.LOST.name()) != null;
+    static boolean notesLoss(ServerConnection first, OwnKeys own) throws RetryLaterException, InterruptedException {
+        return first.askOrError("HGET", own.checkpoints(0), Note.LOST.name()).string() != null;
     }
 
-    static KnownDeployment look(Deployment deployment, Topology topology, EventLoopGroup loops, OwnKeys own)
-            throws RetryLaterException, InterruptedException {
+    static KnownDeployment look(ServerAccess access, OwnKeys own) throws RetryLaterException, InterruptedException {
         Set<String> histories = new HashSet<>();
-        topology.shards().forEach(shard -> histories.addAll(ShardNumbers.histories(shard)));
-        Shard first = topology.shards().get(0);
-        if (first.primary() == null) {
-            throw new RetryLaterException("shard " + first.name() + " has no primary");
-        }
-        try (ServerProbe probe =
-                ServerProbe.open(deployment, loops, first.primary().address())) {
-            Reply records = probe.ask("HGETALL", OwnKeys.UNNAMED.records());
+        access.shards().forEach(shard -> histories.addAll(Shards.histories(shard)));
+        try (ServerConnection probe =
+                access.probe(Shards.primary(access.shards().get(0)).address())) {
+            Reply records = probe.askOrError("HGETALL", OwnKeys.UNNAMED.records());
             if (records instanceof Reply.Failure refusal) {
                 LOG.warn(
                         "{} does not say whether it is the target of a copy itself: {}{}",
                         probe.node(),
                         refusal.text(),
-                        refusal.is("NOPERM") ? ". Grant its user +hgetall and ~" + OwnKeys.PREFIX + "*" : "");
+                        refusal.is(ErrorCode.NOPERM) ? ". Grant its user +hgetall and ~" + OwnKeys.PREFIX + "*" : "");
             }
-            CopyRegister.Listed listed =
-                    CopyRegister.Listed.of(records, own.isNamed() ? probe.ask("GET", OwnKeys.UNNAMED.owner()) : null);
+            CopyRegister.Listed listed = CopyRegister.Listed.of(
+                    records, own.isNamed() ? probe.askOrError("GET", OwnKeys.UNNAMED.owner()) : null);
             Map<OwnKeys, CopyRecord> copies = new LinkedHashMap<>();
             copies.put(OwnKeys.UNNAMED, CopyRecord.of(records, OwnKeys.UNNAMED));
             for (String name : listed.entries().keySet()) {
                 OwnKeys its = new OwnKeys(name);
-                copies.put(its, CopyRecord.of(probe.ask("HGETALL", its.records()), its));
+                copies.put(its, CopyRecord.of(probe.askOrError("HGETALL", its.records()), its));
             }
-            String nodes = deployment.mode() == Deployment.Mode.CLUSTER ? probe.text("CLUSTER", "NODES") : "";
+            String nodes =
+                    access.isSharded() ? probe.askOrError("CLUSTER", "NODES").string() : "";
             return new KnownDeployment(
-                    DeploymentIdentity.of(deployment, topology, nodes == null ? "" : nodes),
+                    DeploymentIdentity.of(access, nodes == null ? "" : nodes),
                     histories,
                     copies.getOrDefault(own, CopyRecord.NOTHING),
                     copies,

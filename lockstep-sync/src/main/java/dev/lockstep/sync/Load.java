@@ -2,10 +2,10 @@ package dev.lockstep.sync;
 
 import dev.lockstep.sync.internal.file.ServerFiles;
 import dev.lockstep.sync.internal.load.LoadChoices;
+import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
-import dev.lockstep.topology.TopologyWatcher;
 import java.nio.file.Path;
 import java.util.List;
 import java.util.OptionalLong;
@@ -165,7 +165,7 @@ public final class Load {
     private LoadResult run(boolean loads) throws InterruptedException {
         LoadReport report = new LoadReport(listener, System::nanoTime);
         try (NetworkThreads threads = NetworkThreads.start();
-                TopologyWatcher target = TopologyWatcher.open(settings.target(), threads.resources());
+                ServerAccess target = ServerAccess.open(settings.target(), threads, "lockstep-target");
                 LoadFiles files = new LoadFiles(search.find(report::warn), report)) {
             files.read();
             if (!way.salvages && !files.damage().isEmpty()) {

@@ -1,6 +1,5 @@
 package dev.lockstep.sync;
 
-import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.load.LoadChoices;
 import dev.lockstep.sync.internal.load.Pulse;
 import dev.lockstep.sync.internal.load.TargetLoad;
@@ -12,15 +11,12 @@ import dev.lockstep.sync.internal.outlet.ReplicaWait;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetRefusedException;
 import dev.lockstep.sync.internal.outlet.TargetStore;
-import dev.lockstep.sync.internal.server.ServerLinkOpener;
+import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import dev.lockstep.topology.TopologyWatcher;
-import io.netty.channel.EventLoopGroup;
+import dev.lockstep.topology.internal.ErrorCode;
 import java.lang.ref.Reference;
 import java.time.Duration;
-import java.util.concurrent.TimeUnit;
-import java.util.regex.Pattern;
 
 /** Takes a target, checks files against it, and loads them. Serves once. Confined to one thread. */
 final class LoadRun {
@@ -31,7 +27,6 @@ final class LoadRun {
     private static final long LOOK_MILLIS = 200;
     private static final int CALM_LOOKS = 10;
     private static final Duration LONGEST_MOVE = Duration.ofMinutes(10);
-    private static final Pattern MOVING = Pattern.compile("are moving|\\b(MOVED|ASK|TRYAGAIN)\\b");
 
     /** The check does without so much of the heap, so that what only just fits fails before the target changes. */
     private static final int RESERVE_BYTES = 4 << 20;
@@ -55,12 +50,10 @@ final class LoadRun {
         this.report = report;
     }
 
-    LoadResult run(TopologyWatcher target, boolean loads) throws InterruptedException {
-        EventLoopGroup loops = ServerLinkOpener.loops("lockstep-target", 1);
+    LoadResult run(ServerAccess target, boolean loads) throws InterruptedException {
+
         CopyContext context = new CopyContext(
-                settings.target(),
                 target,
-                loops,
                 settings.ownership(),
                 System::nanoTime,
                 System::currentTimeMillis,
@@ -96,8 +89,6 @@ final class LoadRun {
                 report.warn(partial());
             }
             throw e;
-        } finally {
-            loops.shutdownGracefully(0, 1, TimeUnit.SECONDS);
         }
     }
 
@@ -124,7 +115,7 @@ final class LoadRun {
     private long check(
             TargetLoad load, TargetNodes primaries, UnfinishedLoad unfinished, CopyContext context, LeaseKeeper keeper)
             throws RetryLaterException, InterruptedException {
-        context.ownership().register().join(primaries.records().replies());
+        context.ownership().register().join(primaries.records().connection());
         if (settings.existing() == Existing.FAIL) {
             new ExistingKeys(primaries, context)
                     .requireNone("the files have not", ". --existing keep adds only the keys that are missing");
@@ -169,7 +160,7 @@ final class LoadRun {
                 }
                 return files.result(expired, leave(primaries, keeper));
             } catch (RetryLaterException e) {
-                if (String.valueOf(e.getMessage()).contains(": OOM ")) {
+                if (e.code() == ErrorCode.OOM) {
                     throw new OperatorNeededException(e.getMessage() + " Raise the target's maxmemory", e);
                 }
                 if (attempt == ATTEMPTS) {
@@ -203,7 +194,7 @@ final class LoadRun {
                 writable(context, true).close();
                 calm++;
             } catch (RetryLaterException e) {
-                if (!MOVING.matcher(String.valueOf(e.getMessage())).find()) {
+                if (!e.areSlotsMoving()) {
                     break;
                 }
                 if (context.now() - since > LONGEST_MOVE.toNanos()) {
@@ -260,9 +251,8 @@ final class LoadRun {
         keeper.rest();
         primaries
                 .records()
-                .replies()
-                .ask(CommandWords.of(
-                        "DEL", primaries.own().owner(), primaries.own().epoch()));
+                .connection()
+                .ask("DEL", primaries.own().owner(), primaries.own().epoch());
         return TargetLoad.keys(primaries);
     }
 }

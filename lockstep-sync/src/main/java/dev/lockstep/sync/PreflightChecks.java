@@ -113,7 +113,11 @@ final class PreflightChecks {
 
     private String side(List<ServerFacts> servers, IntPredicate copied) {
         return (servers.size() == 1 ? "one primary" : servers.size() + " primaries") + ", "
-                + servers.stream().map(ServerFacts::version).distinct().sorted().collect(Collectors.joining(" and "))
+                + servers.stream()
+                        .map(server -> server.version().toString())
+                        .distinct()
+                        .sorted()
+                        .collect(Collectors.joining(" and "))
                 + ", " + number(keys(servers, copied)) + " keys, "
                 + mib(servers.stream()
                         .mapToLong(server -> server.number("used_memory"))

@@ -7,19 +7,18 @@ import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.keywise.News;
 import dev.lockstep.sync.internal.outlet.CopyRecord;
 import dev.lockstep.sync.internal.server.ExpiryTimes;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
-import dev.lockstep.sync.internal.server.ServerProbe;
+import dev.lockstep.sync.internal.server.Shards;
 import dev.lockstep.sync.internal.source.PsyncName;
 import dev.lockstep.sync.internal.source.PsyncOffer;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.Topology;
-import io.netty.channel.EventLoopGroup;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -44,26 +43,27 @@ final class PreflightRun {
     };
 
     private final SyncSettings settings;
-    private final EventLoopGroup loops;
+    private final ServerAccess source;
+    private final ServerAccess target;
     private final LongSupplier wallClock;
 
-    PreflightRun(SyncSettings settings, EventLoopGroup loops, LongSupplier wallClock) {
+    PreflightRun(SyncSettings settings, ServerAccess source, ServerAccess target, LongSupplier wallClock) {
         this.settings = settings;
-        this.loops = loops;
+        this.source = source;
+        this.target = target;
         this.wallClock = wallClock;
     }
 
     /** Whether the nodes that a copy would replicate from allow that. */
-    PsyncOffer offer(Topology from) throws InterruptedException {
-        List<NodeAddress> nodes = from.shards().stream()
-                .filter(shard -> !shard.slots().isEmpty())
-                .flatMap(shard -> ReplicaLane.nodeOf(shard).stream())
+    PsyncOffer offer() throws InterruptedException {
+        List<NodeAddress> nodes = source.shardsWithSlots().stream()
+                .flatMap(shard -> Shards.nodeToReplicate(shard).stream())
                 .toList();
-        PsyncOffer offer = PsyncOffer.of(settings.source(), loops, nodes, psync());
+        PsyncOffer offer = PsyncOffer.of(source, nodes, psync());
         // The answer decides the way of the whole run.
         for (int again = 0; again < 2 && offer.verdict() == PsyncOffer.Verdict.UNKNOWN; again++) {
             Thread.sleep(ASK_AGAIN_MILLIS);
-            offer = PsyncOffer.of(settings.source(), loops, nodes, psync());
+            offer = PsyncOffer.of(source, nodes, psync());
         }
         return offer;
     }
@@ -86,28 +86,18 @@ final class PreflightRun {
      *
      * @throws SyncException if the copy would certainly fail
      */
-    void require(Topology from, Topology to, PsyncOffer offer) throws InterruptedException {
-        checkApart(from, to);
+    void require(PsyncOffer offer) throws InterruptedException {
+        checkApart();
         CopyWay way = way(offer, CopyRecord.NOTHING);
         Finding obstacle = way.obstacle(own());
         if (obstacle != null) {
             throw new SyncException(obstacle.toString());
         }
         try {
-            List<ServerFacts> sources = new ArrayList<>();
-            for (NodeAddress node : primaries(from)) {
-                try (ServerProbe probe = ServerProbe.open(settings.source(), loops, node)) {
-                    sources.add(probe.briefly());
-                }
-            }
-            List<ServerFacts> targets = new ArrayList<>();
-            for (NodeAddress node : primaries(to)) {
-                try (ServerProbe probe = ServerProbe.open(settings.target(), loops, node)) {
-                    targets.add(probe.briefly("databases"));
-                }
-            }
+            List<ServerFacts> sources = source.askEach(source.primaries(), server -> server.facts());
+            List<ServerFacts> targets = target.askEach(target.primaries(), server -> server.facts("databases"));
             List<Finding> fatal = PreflightChecks.fatal(
-                    new DeploymentFacts(sources, targets, isSharded(), DeploymentFacts.Held.NOTHING, null, -1),
+                    new DeploymentFacts(sources, targets, target.isSharded(), DeploymentFacts.Held.NOTHING, null, -1),
                     settings.selection());
             if (!fatal.isEmpty()) {
                 throw new SyncException(fatal.get(0).toString());
@@ -125,44 +115,44 @@ final class PreflightRun {
     }
 
     /** The thorough checks, which take a second or two. */
-    Preflight run(Topology from, Topology to) throws InterruptedException {
-        checkApart(from, to);
+    Preflight run() throws InterruptedException {
+        checkApart();
         try {
-            List<NodeAddress> primaries = primaries(from);
-            KnownDeployment here = KnownDeployment.look(settings.source(), from, loops, OwnKeys.UNNAMED);
-            KnownDeployment there = KnownDeployment.look(settings.target(), to, loops, own());
+            List<NodeAddress> primaries = source.primaries();
+            KnownDeployment here = KnownDeployment.look(source, OwnKeys.UNNAMED);
+            KnownDeployment there = KnownDeployment.look(target, own());
             CopyRecord memory = here.isSourceOf(there.memory()) ? there.memory() : CopyRecord.NOTHING;
-            PsyncOffer offer = offer(from);
+            PsyncOffer offer = offer();
             CopyWay way = way(offer, memory);
-            List<ServerFacts> sources = new ArrayList<>();
-            for (NodeAddress node : primaries) {
-                try (ServerProbe probe = ServerProbe.open(settings.source(), loops, node)) {
-                    sources.add(probe.thoroughly(neededAtSource(way, probe), wallClock, OF_SOURCE));
-                }
-            }
+            List<ServerFacts> sources = source.askEach(
+                    primaries,
+                    server -> new ServerInspection(server).facts(neededAtSource(way, server), wallClock, OF_SOURCE));
             List<ServerFacts> targets = new ArrayList<>();
             DeploymentFacts.Held held = DeploymentFacts.Held.NOTHING;
             String owner = null;
             boolean lost = false;
-            for (NodeAddress node : primaries(to)) {
-                try (ServerProbe probe = ServerProbe.open(settings.target(), loops, node)) {
+            for (NodeAddress node : target.primaries()) {
+                try (ServerConnection probe = target.probe(node)) {
                     if (targets.isEmpty()) {
-                        owner = probe.text("GET", own().owner());
+                        owner = probe.askOrError("GET", own().owner()).string();
                         held = held(probe, memory);
                         lost = KnownDeployment.notesLoss(probe, own());
                     }
-                    targets.add(probe.thoroughly(
-                            NeededRights.ofTarget(slotOf(to, node), isSharded(), own()), wallClock, OF_TARGET));
+                    targets.add(new ServerInspection(probe)
+                            .facts(
+                                    NeededRights.ofTarget(slotOf(target.topology(), node), target.isSharded(), own()),
+                                    wallClock,
+                                    OF_TARGET));
                 }
             }
             long rate = way.isKeywise() ? -1 : rate(primaries, sources);
             List<Finding> findings = new ArrayList<>(PreflightChecks.all(
-                    new DeploymentFacts(sources, targets, isSharded(), held, owner, rate),
+                    new DeploymentFacts(sources, targets, target.isSharded(), held, owner, rate),
                     settings.selection(),
                     settings.existing(),
                     way.isKeywise()));
             if (way.isKeywise()) {
-                findings.add(way.warning(News.offeredBy(settings.source(), loops, primaries)));
+                findings.add(way.warning(News.offeredBy(source, primaries)));
                 sources.forEach(server -> findings.addAll(KeywiseChecks.of(server)));
             } else {
                 findings.add(asReplica(way, offer));
@@ -189,8 +179,8 @@ final class PreflightRun {
                                 + " source has one",
                         "Did you swap source and target? To have the target emptied, choose --existing replace"));
             }
-            findings.addAll(MappingChecks.of(settings.source(), settings.selection(), loops, primaries, way));
-            findings.addAll(ValueChecks.of(settings, loops, primaries, primaries(to)));
+            findings.addAll(MappingChecks.of(source, settings.selection(), way));
+            findings.addAll(ValueChecks.of(settings, source, target));
             findings.addAll(way.isKeywise() ? List.of() : spool(sources));
             return new Preflight(findings);
         } catch (RetryLaterException e) {
@@ -198,11 +188,10 @@ final class PreflightRun {
         }
     }
 
-    private List<CommandWords> neededAtSource(CopyWay way, ServerProbe probe)
+    private List<CommandWords> neededAtSource(CopyWay way, ServerConnection probe)
             throws RetryLaterException, InterruptedException {
         if (way.isKeywise()) {
-            return KeywiseChecks.needed(
-                    ExpiryTimes.of(probe.briefly().version()), settings.source().mode() == Deployment.Mode.CLUSTER);
+            return KeywiseChecks.needed(ExpiryTimes.of(probe.facts().version()), source.isSharded());
         }
         // The offer has tried a renamed command, whose name no finding may show.
         return NeededRights.ofSource().stream()
@@ -224,7 +213,7 @@ final class PreflightRun {
     }
 
     /** A deployment that is copied into itself would never be in step: each write would come back in the source's stream. */
-    private static void checkApart(Topology source, Topology target) {
+    private void checkApart() {
         Set<@Nullable String> processes = new HashSet<>();
         for (Shard shard : source.shards()) {
             shard.nodes().forEach(node -> processes.add(node.runId()));
@@ -239,17 +228,13 @@ final class PreflightRun {
     }
 
     /** @throws SyncException if a mapping would turn two keys of the source into one */
-    void checkMapping(Topology from, PsyncOffer offer) throws InterruptedException {
+    void checkMapping(PsyncOffer offer) throws InterruptedException {
         if (settings.selection().map().isNone()) {
             return;
         }
         try {
-            List<Finding> obstacles = new Preflight(MappingChecks.of(
-                            settings.source(),
-                            settings.selection(),
-                            loops,
-                            primaries(from),
-                            way(offer, CopyRecord.NOTHING)))
+            List<Finding> obstacles = new Preflight(
+                            MappingChecks.of(source, settings.selection(), way(offer, CopyRecord.NOTHING)))
                     .obstacles();
             if (!obstacles.isEmpty()) {
                 throw new SyncException(obstacles.get(0).toString());
@@ -260,10 +245,10 @@ final class PreflightRun {
     }
 
     /** Refuses a source that is itself a copy of the target, and a target in which another copy is in the way. Returns the source. */
-    KnownDeployment checkOtherCopies(Topology from, Topology to) throws InterruptedException {
+    KnownDeployment checkOtherCopies() throws InterruptedException {
         try {
-            KnownDeployment here = KnownDeployment.look(settings.source(), from, loops, OwnKeys.UNNAMED);
-            KnownDeployment there = KnownDeployment.look(settings.target(), to, loops, own());
+            KnownDeployment here = KnownDeployment.look(source, OwnKeys.UNNAMED);
+            KnownDeployment there = KnownDeployment.look(target, own());
             String circle = here.circleWith(there, settings.selection());
             String objection = circle != null ? circle : there.listed().objection(settings.selection());
             if (objection != null) {
@@ -285,24 +270,6 @@ final class PreflightRun {
         return servers.stream().allMatch(server -> server.keys().isEmpty());
     }
 
-    private boolean isSharded() {
-        return settings.target().mode() == Deployment.Mode.CLUSTER;
-    }
-
-    /** The primaries that own slots, that of the first slot first. */
-    static List<NodeAddress> primaries(Topology topology) throws RetryLaterException {
-        List<NodeAddress> primaries = new ArrayList<>();
-        for (Shard shard : topology.shards()) {
-            if (!shard.slots().isEmpty()) {
-                if (shard.primary() == null) {
-                    throw new RetryLaterException("shard " + shard.name() + " has no primary");
-                }
-                primaries.add(shard.primary().address());
-            }
-        }
-        return primaries;
-    }
-
     private static int slotOf(Topology topology, NodeAddress primary) {
         return topology.shards().stream()
                 .filter(shard -> shard.primary() != null
@@ -313,27 +280,26 @@ final class PreflightRun {
                 .orElse(0);
     }
 
-    private DeploymentFacts.Held held(ServerProbe probe, CopyRecord memory)
+    private DeploymentFacts.Held held(ServerConnection probe, CopyRecord memory)
             throws RetryLaterException, InterruptedException {
-        Reply own = probe.ask(
+        Reply own = probe.askOrError(
                 "EXISTS", own().records(), own().owner(), own().epoch(), own().checkpoints(0), own().waitMarker(0));
-        return new DeploymentFacts.Held(memory.isBegun(), memory.selection(), Replies.number(own, 0));
+        return new DeploymentFacts.Held(memory.isBegun(), memory.selection(), own.number(0));
     }
 
     /** A primary without a backlog does not count its writes. All its network input then counts as writes. */
     private long rate(List<NodeAddress> primaries, List<ServerFacts> before)
             throws RetryLaterException, InterruptedException {
         Thread.sleep(MEASURED_MILLIS);
+        List<ServerFacts> after = source.askEach(primaries, server -> server.facts());
         long rate = 0;
-        for (int i = 0; i < primaries.size(); i++) {
-            try (ServerProbe probe = ServerProbe.open(settings.source(), loops, primaries.get(i))) {
-                ServerFacts now = probe.briefly();
-                long written = now.number("master_repl_offset") - before.get(i).number("master_repl_offset");
-                boolean counts = now.number("repl_backlog_active") == 1;
-                rate += counts
-                        ? Math.max(0, written)
-                        : (long) (1024 * Double.parseDouble("0" + now.text("instantaneous_input_kbps")));
-            }
+        for (int i = 0; i < after.size(); i++) {
+            ServerFacts now = after.get(i);
+            long written = now.number("master_repl_offset") - before.get(i).number("master_repl_offset");
+            boolean counts = now.number("repl_backlog_active") == 1;
+            rate += counts
+                    ? Math.max(0, written)
+                    : (long) (1024 * Double.parseDouble("0" + now.text("instantaneous_input_kbps")));
         }
         return rate;
     }

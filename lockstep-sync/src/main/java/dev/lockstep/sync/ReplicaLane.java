@@ -3,11 +3,9 @@ package dev.lockstep.sync;
 import dev.lockstep.sync.internal.shard.ShardArrival;
 import dev.lockstep.sync.internal.shard.ShardCopy;
 import dev.lockstep.topology.Node;
-import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.Shard;
 import java.util.List;
-import java.util.Optional;
 import java.util.function.Supplier;
 import org.jspecify.annotations.Nullable;
 
@@ -25,16 +23,6 @@ record ReplicaLane(
         ShardProgress tracker,
         Thread thread)
         implements Lane {
-
-    /** The node to replicate from: a replica that is in step, else the primary; none if no node answers. */
-    static Optional<NodeAddress> nodeOf(Shard shard) {
-        return shard.replicas().stream()
-                .filter(node ->
-                        node.reachable() && node.info() != null && node.info().linkUp())
-                .findFirst()
-                .or(() -> Optional.ofNullable(shard.primary()).filter(Node::reachable))
-                .map(Node::address);
-    }
 
     @Override
     public boolean copies(String name) {

@@ -5,7 +5,7 @@ import dev.lockstep.sync.internal.custody.ShardNumbers;
 import dev.lockstep.sync.internal.keywise.WriteCounts;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
-import dev.lockstep.sync.internal.server.ServerLinkOpener;
+import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.shard.ShardArrival;
 import dev.lockstep.sync.internal.shard.ShardCopy;
 import dev.lockstep.sync.internal.source.SourceNodes;
@@ -13,10 +13,7 @@ import dev.lockstep.sync.internal.source.SourceReader;
 import dev.lockstep.sync.internal.spool.Spool;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Shard;
-import dev.lockstep.topology.TopologyWatcher;
-import io.netty.channel.EventLoopGroup;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -41,32 +38,29 @@ final class ShardCopies implements AutoCloseable {
 
     private final SyncSettings settings;
     private final CopyContext context;
-    private final TopologyWatcher source;
-    private final EventLoopGroup loops;
+    private final ServerAccess source;
     private final Arrivals arrivals;
-    private final boolean sharded;
+
     private final List<Lane> all = new CopyOnWriteArrayList<>();
     private volatile Custody custody = new Custody();
     private volatile long formerSetbacks;
     private volatile @Nullable KeywiseLane keywise;
 
-    /** @param loops that do nothing but fill the spools */
-    ShardCopies(SyncSettings settings, CopyContext context, TopologyWatcher source, EventLoopGroup loops) {
+    ShardCopies(SyncSettings settings, CopyContext context, ServerAccess source) {
         this.settings = settings;
         this.context = context;
         this.source = source;
-        this.loops = loops;
-        this.arrivals = new Arrivals(settings.source(), source, loops, settings.psyncCommand(), context.wallClock());
-        this.sharded = settings.source().mode() == Deployment.Mode.CLUSTER;
+
+        this.arrivals = new Arrivals(source, settings.psyncCommand(), context.wallClock());
     }
 
     /** The shards of the source as they are now. Some may have no slots yet. */
     List<Shard> shards() {
-        return source.current().shards();
+        return source.shards();
     }
 
     boolean isSharded() {
-        return sharded;
+        return source.isSharded();
     }
 
     Custody custody() {
@@ -81,9 +75,7 @@ final class ShardCopies implements AutoCloseable {
     void beginKeywise(CopyWay way) {
         KeywiseLane lane = new KeywiseLane(
                 way,
-                settings.source(),
                 source,
-                loops,
                 context,
                 settings.options(context::now).throttle(),
                 settings.checkEvery(),
@@ -125,7 +117,7 @@ final class ShardCopies implements AutoCloseable {
      */
     Map<String, Long> writeCounts() {
         try {
-            return WriteCounts.of(settings.source(), loops, PreflightRun.primaries(source.current()));
+            return WriteCounts.of(source);
         } catch (RetryLaterException e) {
             throw new SyncException("The source's writes could not be counted: " + e.getMessage() + ". Try again", e);
         } catch (OperatorNeededException e) {
@@ -142,7 +134,7 @@ final class ShardCopies implements AutoCloseable {
         String unknown = numbers.unknown();
         if (unknown == null) {
             begin(numbers);
-        } else if (sharded) {
+        } else if (isSharded()) {
             custody.lost(unknown);
         } else {
             throw new SyncException("The target was copied to from another source: " + unknown
@@ -173,7 +165,7 @@ final class ShardCopies implements AutoCloseable {
     /** The lanes without slots whose shards have left the source. */
     List<Integer> gone() {
         return replicas()
-                .filter(lane -> shard(lane.shard()) == null)
+                .filter(lane -> source.shard(lane.shard()) == null)
                 .map(Lane::number)
                 .filter(number -> custody.slots(number).isEmpty())
                 .toList();
@@ -209,25 +201,22 @@ final class ShardCopies implements AutoCloseable {
         SourceReader reader = new SourceReader(shard.name(), nodes());
         Custody own = custody;
         ShardCopy copy = new ShardCopy(
-                number, arrival, context, progress, reader, sharded ? new ShardCopy.Sharding(own, this::nodes) : null);
+                number,
+                arrival,
+                context,
+                progress,
+                reader,
+                isSharded() ? new ShardCopy.Sharding(own, this::nodes) : null);
         Thread thread = new Thread(copy, "lockstep-copy-" + number);
         thread.setDaemon(true);
-        all.add(new ReplicaLane(number, shard.name(), () -> shard(shard.name()), arrival, copy, progress, thread));
+        all.add(new ReplicaLane(
+                number, shard.name(), () -> source.shard(shard.name()), arrival, copy, progress, thread));
         thread.start();
     }
 
     /** Connections to the source's primaries, for one thread. */
     SourceNodes nodes() {
-        ServerLinkOpener opener = new ServerLinkOpener(settings.source());
-        return new SourceNodes(
-                source, node -> opener.open(loops, node, "lockstep-source-reader", why -> {}), context.patience());
-    }
-
-    private @Nullable Shard shard(String name) {
-        return shards().stream()
-                .filter(shard -> shard.name().equals(name))
-                .findFirst()
-                .orElse(null);
+        return new SourceNodes(source, ServerAccess.READER, context.patience());
     }
 
     List<SyncProgress.Lane> progress() {

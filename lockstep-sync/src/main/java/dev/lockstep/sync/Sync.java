@@ -3,20 +3,17 @@ package dev.lockstep.sync;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.CopyRecord;
 import dev.lockstep.sync.internal.outlet.LeaseKeeper;
-import dev.lockstep.sync.internal.server.ServerLinkOpener;
+import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.source.PsyncOffer;
 import dev.lockstep.sync.internal.source.SourcePause;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NetworkThreads;
-import dev.lockstep.topology.TopologyWatcher;
-import io.netty.channel.EventLoopGroup;
 import java.time.Duration;
 import java.util.Deque;
 import java.util.Iterator;
 import java.util.Optional;
 import java.util.concurrent.ConcurrentLinkedDeque;
-import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
@@ -45,10 +42,7 @@ public final class Sync implements AutoCloseable {
 
     private final long started = System.nanoTime();
 
-    private final EventLoopGroup sourceLoops;
-    private final EventLoopGroup targetLoops;
-
-    private final TopologyWatcher source;
+    private final ServerAccess source;
 
     private final LeaseKeeper keeper;
     private final CopyContext context;
@@ -83,38 +77,34 @@ public final class Sync implements AutoCloseable {
         this.settings = settings;
         this.closers = closers;
         NetworkThreads threads = opened(NetworkThreads.start(), NetworkThreads::close);
-        this.targetLoops = opened(ServerLinkOpener.loops("lockstep-target", 1), Sync::shutDown);
-        this.sourceLoops = opened(ServerLinkOpener.loops("lockstep-source", 1), Sync::shutDown);
-        this.source = opened(TopologyWatcher.open(settings.source(), threads.resources()), TopologyWatcher::close);
-        TopologyWatcher target =
-                opened(TopologyWatcher.open(settings.target(), threads.resources()), TopologyWatcher::close);
-        PreflightRun checks = new PreflightRun(settings, targetLoops, System::currentTimeMillis);
-        PsyncOffer offer = checks.offer(source.current());
-        checks.require(source.current(), target.current(), offer);
+        this.source = opened(ServerAccess.open(settings.source(), threads, "lockstep-source"), ServerAccess::close);
+        ServerAccess target =
+                opened(ServerAccess.open(settings.target(), threads, "lockstep-target"), ServerAccess::close);
+        PreflightRun checks = new PreflightRun(settings, source, target, System::currentTimeMillis);
+        PsyncOffer offer = checks.offer();
+        checks.require(offer);
         this.context = new CopyContext(
-                settings.target(),
                 target,
-                targetLoops,
                 settings.ownership(),
                 System::nanoTime,
                 System::currentTimeMillis,
                 settings.options(System::nanoTime));
-        KnownDeployment known = checks.checkOtherCopies(source.current(), target.current());
+        KnownDeployment known = checks.checkOtherCopies();
         this.keeper = opened(LeaseKeeper.start(context), LeaseKeeper::close);
         if (keeper.memory().lanes().isEmpty()
                 || !known.isSourceOf(keeper.memory())) { // a copy that resumes checks each write
-            checks.checkMapping(source.current(), offer);
+            checks.checkMapping(offer);
         }
         TargetPreparation preparation = new TargetPreparation(context, settings, known);
         CopyRecord memory = preparation.prepare(keeper.memory());
         try {
             // A copy in the other direction may have begun at the same time.
-            checks.checkOtherCopies(source.current(), target.current());
+            checks.checkOtherCopies();
         } catch (SyncException | OperatorNeededException e) {
             preparation.undo(memory);
             throw e;
         }
-        this.lanes = opened(new ShardCopies(settings, context, source, sourceLoops), ShardCopies::close);
+        this.lanes = opened(new ShardCopies(settings, context, source), ShardCopies::close);
         CopyWay way = checks.way(offer, memory);
         if (way.isKeywise()) {
             lanes.beginKeywise(way);
@@ -148,16 +138,12 @@ public final class Sync implements AutoCloseable {
 
     /** Checks both sides, and changes nothing. */
     static Preflight preflight(SyncSettings settings) throws InterruptedException {
-        EventLoopGroup loops = ServerLinkOpener.loops("lockstep-preflight", 1);
         try (NetworkThreads threads = NetworkThreads.start();
-                TopologyWatcher from = TopologyWatcher.open(settings.source(), threads.resources());
-                TopologyWatcher to = TopologyWatcher.open(settings.target(), threads.resources())) {
-
-            return new PreflightRun(settings, loops, System::currentTimeMillis).run(from.current(), to.current());
+                ServerAccess source = ServerAccess.open(settings.source(), threads, "lockstep-source");
+                ServerAccess target = ServerAccess.open(settings.target(), threads, "lockstep-target")) {
+            return new PreflightRun(settings, source, target, System::currentTimeMillis).run();
         } catch (OperatorNeededException e) {
             throw SyncException.of(e);
-        } finally {
-            shutDown(loops);
         }
     }
 
@@ -233,12 +219,11 @@ public final class Sync implements AutoCloseable {
                 endLanes();
             }
         };
-        SourcePause pause =
-                new SourcePause(settings.source(), !settings.writesAreStopped(), source, sourceLoops, System::nanoTime);
+        SourcePause pause = new SourcePause(source, !settings.writesAreStopped(), System::nanoTime);
         CutOverRun run = new CutOverRun(lanes, keeper, context, copy, pause, told);
         boolean done = false;
         try (pause) {
-            CutOver end = run.run(proof, hold, targetLoops);
+            CutOver end = run.run(proof, hold);
             done = end.done();
             return end;
         } catch (OperatorNeededException e) {
@@ -286,9 +271,5 @@ public final class Sync implements AutoCloseable {
                 runAll(closers);
             }
         }
-    }
-
-    private static void shutDown(EventLoopGroup loops) {
-        loops.shutdownGracefully(0, 1, TimeUnit.SECONDS);
     }
 }

@@ -4,14 +4,12 @@ import dev.lockstep.sync.Preflight.Finding;
 import dev.lockstep.sync.Preflight.Weight;
 import dev.lockstep.sync.internal.rdb.Gap;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
-import dev.lockstep.sync.internal.server.Replies;
-import dev.lockstep.sync.internal.server.ServerProbe;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
-import io.netty.channel.EventLoopGroup;
 import java.util.ArrayList;
 import java.util.List;
-import org.jspecify.annotations.Nullable;
 
 /** Finds the values of the source that the target cannot hold. */
 final class ValueChecks {
@@ -19,12 +17,12 @@ final class ValueChecks {
     private ValueChecks() {}
 
     /** No findings if the formats leave no doubt, or are unknown: {@link PreflightChecks} reports both. */
-    static List<Finding> of(
-            SyncSettings settings, EventLoopGroup loops, List<NodeAddress> sources, List<NodeAddress> targets)
+    static List<Finding> of(SyncSettings settings, ServerAccess from, ServerAccess to)
             throws RetryLaterException, InterruptedException {
+        List<NodeAddress> sources = from.primaries();
         RdbFormat target;
-        try (ServerProbe probe = ServerProbe.open(settings.target(), loops, targets.get(0))) {
-            target = format(probe);
+        try (ServerConnection probe = to.probe(to.primaries().get(0))) {
+            target = new ServerInspection(probe).format();
         }
         if (target == null) {
             return List.of();
@@ -34,13 +32,11 @@ final class ValueChecks {
         boolean looked = false;
         int libraries = 0;
         for (NodeAddress node : sources) {
-            try (ServerProbe probe = ServerProbe.open(settings.source(), loops, node)) {
-                RdbFormat source = format(probe);
+            try (ServerConnection probe = from.probe(node)) {
+                RdbFormat source = new ServerInspection(probe).format();
                 Gap gap = source == null ? null : Gap.between(source, target);
                 if (gap != null && gap.libraries()) {
-                    libraries = Math.max(
-                            libraries,
-                            Replies.elements(probe.ask("FUNCTION", "LIST")).size());
+                    libraries = Math.max(libraries, new ServerInspection(probe).libraries());
                 }
                 if (gap != null && (gap.types() || !gap.losses().isEmpty())) {
                     survey.look(probe, gap);
@@ -57,10 +53,5 @@ final class ValueChecks {
                     "Remove them at the source with FUNCTION DELETE, or choose a newer target"));
         }
         return findings;
-    }
-
-    private static @Nullable RdbFormat format(ServerProbe probe) throws RetryLaterException, InterruptedException {
-        byte[] dump = Replies.bytes(probe.ask("FUNCTION", "DUMP"));
-        return dump == null ? RdbFormat.before7(probe.briefly().text("redis_version")) : RdbFormat.ofPayload(dump);
     }
 }

@@ -12,18 +12,16 @@ import dev.lockstep.sync.internal.rdb.DumpPayload;
 import dev.lockstep.sync.internal.rdb.Gap;
 import dev.lockstep.sync.internal.rdb.Loss;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.server.ServerProbe;
+import dev.lockstep.sync.internal.server.ScanPage;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.ArrayList;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Objects;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.Function;
 import java.util.regex.MatchResult;
 import java.util.regex.Pattern;
@@ -34,7 +32,6 @@ final class ValueSurvey {
     /** For all nodes together. A page costs four round trips, unless its values are large. */
     private static final int PAGES = 100;
 
-    private static final String PAGE_KEYS = "1000";
     /** DUMP holds up the source's clients for a time that grows with the value. */
     private static final long LARGEST_VALUE = 1 << 20;
 
@@ -72,13 +69,12 @@ final class ValueSurvey {
         this.nodes = nodes;
     }
 
-    void look(ServerProbe probe, Gap gap) throws RetryLaterException, InterruptedException {
+    void look(ServerConnection node, Gap gap) throws RetryLaterException, InterruptedException {
         pagesLeft = Math.max(1, PAGES / nodes);
         bytesLeft = BYTES / nodes;
         try {
-            Replies node = probe.replies();
-            String keyspace =
-                    Replies.info(node.ask(CommandWords.of("INFO", "keyspace"))).text();
+
+            String keyspace = node.ask("INFO", "keyspace").info().text();
             for (MatchResult line : DATABASE.matcher(keyspace).results().toList()) {
                 int database = Integer.parseInt(line.group(1));
                 if (selection.hasDatabase(database)) {
@@ -90,7 +86,7 @@ final class ValueSurvey {
         }
     }
 
-    private void look(Replies node, int database, MatchResult line, Gap gap)
+    private void look(ServerConnection node, int database, MatchResult line, Gap gap)
             throws RetryLaterException, InterruptedException {
         long timed = EXPIRING.matcher(line.group(3))
                 .results()
@@ -108,28 +104,22 @@ final class ValueSurvey {
         keys += Long.parseLong(line.group(2));
         Map<String, Boolean> doubted =
                 Map.of("string", false, "list", false, "zset", false, "hash", hashes, "set", sets, "stream", streams);
-        if (pagesLeft > 0) {
-            node.enter(database);
-        }
-        String cursor = "0";
+        String cursor = ScanPage.START;
         do {
             if (pagesLeft-- <= 0) {
                 sampled = true;
                 return;
             }
-            List<Reply> page = Replies.elements(node.ask(CommandWords.of("SCAN", cursor, "COUNT", PAGE_KEYS)));
-            cursor = String.valueOf(Replies.text(page.get(0)));
-            List<byte[]> names = Replies.elements(page.get(1)).stream()
-                    .map(name -> Objects.requireNonNull(Replies.bytes(name)))
-                    .toList();
-            seen += names.size();
-            names = names.stream()
+            ScanPage page = node.scan(database, cursor);
+            cursor = page.cursor();
+            seen += page.keys().size();
+            List<byte[]> names = page.keys().stream()
                     .filter(name -> selection.takes(database, name))
                     .toList();
-            List<Reply> types = each(node, names, name -> CommandWords.of(ascii("TYPE"), name));
+            List<Reply> types = each(node, database, names, name -> CommandWords.of(ascii("TYPE"), name));
             List<byte[]> suspects = new ArrayList<>();
             for (int i = 0; i < names.size(); i++) {
-                String type = String.valueOf(Replies.text(types.get(i)));
+                String type = String.valueOf(types.get(i).string());
                 if (!passesByType(DatabaseKey.of(database, names.get(i)), type)) {
                     continue;
                 }
@@ -140,16 +130,16 @@ final class ValueSurvey {
                 }
             }
             trySmall(node, database, suspects);
-        } while (!cursor.equals("0"));
+        } while (!cursor.equals(ScanPage.START));
     }
 
-    private void trySmall(Replies node, int database, List<byte[]> names)
+    private void trySmall(ServerConnection node, int database, List<byte[]> names)
             throws RetryLaterException, InterruptedException {
-        List<Reply> sizes = each(node, names, name -> CommandWords.of(ascii("MEMORY"), ascii("USAGE"), name));
+        List<Reply> sizes = each(node, database, names, name -> CommandWords.of(ascii("MEMORY"), ascii("USAGE"), name));
         List<byte[]> small = new ArrayList<>();
         long together = 0;
         for (int i = 0; i < names.size(); i++) {
-            long size = Replies.number(sizes.get(i), 0);
+            long size = sizes.get(i).number(0);
             if (size > Math.min(LARGEST_VALUE, bytesLeft)) {
                 skipped++;
                 continue;
@@ -166,11 +156,11 @@ final class ValueSurvey {
         convert(node, database, small);
     }
 
-    private void convert(Replies node, int database, List<byte[]> names)
+    private void convert(ServerConnection node, int database, List<byte[]> names)
             throws RetryLaterException, InterruptedException {
-        List<Reply> payloads = each(node, names, name -> CommandWords.of(ascii("DUMP"), name));
+        List<Reply> payloads = each(node, database, names, name -> CommandWords.of(ascii("DUMP"), name));
         for (int i = 0; i < names.size(); i++) {
-            byte[] payload = Replies.bytes(payloads.get(i));
+            byte[] payload = payloads.get(i).bytes();
             DatabaseKey key = DatabaseKey.of(database, names.get(i));
             try {
                 if (payload != null) {
@@ -203,18 +193,12 @@ final class ValueSurvey {
     }
 
     /** One command for each key, in a pipeline. */
-    private static List<Reply> each(Replies node, List<byte[]> names, Function<byte[], CommandWords> command)
+    private static List<Reply> each(
+            ServerConnection node, int database, List<byte[]> names, Function<byte[], CommandWords> command)
             throws RetryLaterException, InterruptedException {
-        List<CommandWords> commands = names.stream().map(command).toList();
-        List<CompletableFuture<Reply>> sent = commands.stream().map(node::send).toList();
-        List<Reply> replies = new ArrayList<>();
-        for (int i = 0; i < sent.size(); i++) {
-            Reply reply = node.awaitOrError(sent.get(i), commands.get(i));
-            boolean moving =
-                    reply instanceof Reply.Failure why && (why.is("MOVED") || why.is("ASK") || why.is("TRYAGAIN"));
-            replies.add(moving ? reply : node.await(sent.get(i), commands.get(i)));
-        }
-        return replies;
+        return names.isEmpty()
+                ? List.of()
+                : node.askIn(database, names.stream().map(command).toList(), Reply.Failure::isSlotMove);
     }
 
     List<Finding> findings() {

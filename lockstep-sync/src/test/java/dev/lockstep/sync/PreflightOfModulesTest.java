@@ -4,11 +4,12 @@ import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.server.Peer;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.server.ServerLinkOpener;
-import dev.lockstep.sync.internal.server.ServerProbe;
 import dev.lockstep.topology.Deployment;
 import io.netty.channel.EventLoopGroup;
+import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.AfterEach;
@@ -35,8 +36,12 @@ class PreflightOfModulesTest {
                     case "PING" -> "+PONG\r\n";
                     default -> "+OK\r\n";
                 });
-                ServerProbe probe = ServerProbe.open(Deployment.parse("redis://127.0.0.1"), loops, peer.address())) {
-            return probe.thoroughly(List.of(), () -> 0);
+                ServerConnection server = new ServerConnection(
+                        new ServerLinkOpener(Deployment.parse("redis://127.0.0.1"))
+                                .open(loops, peer.address(), "test", why -> {})
+                                .get(),
+                        Duration.ofSeconds(30))) {
+            return new ServerInspection(server).facts(List.of(), () -> 0);
         }
     }
 

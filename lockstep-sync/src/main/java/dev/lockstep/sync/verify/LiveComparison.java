@@ -4,9 +4,8 @@ import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.outlet.EarlyProof;
 import dev.lockstep.sync.internal.outlet.TouchedKeys;
+import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import dev.lockstep.topology.Deployment;
-import io.netty.channel.EventLoopGroup;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.HashSet;
@@ -70,9 +69,9 @@ final class LiveComparison implements EarlyProof.Comparison, TouchedKeys.Listene
                         && settings.map().isNone());
     }
 
-    void listen(Deployment target, EventLoopGroup loops) throws RetryLaterException, InterruptedException {
+    void listen(ServerAccess target) throws RetryLaterException, InterruptedException {
         touched.add(this);
-        news.listen(target, loops);
+        news.listen(target);
         databases.addAll(new SideFacts(run.target()).keysByDatabase().keySet());
     }
 

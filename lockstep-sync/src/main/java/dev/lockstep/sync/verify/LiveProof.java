@@ -4,10 +4,10 @@ import dev.lockstep.sync.Proof;
 import dev.lockstep.sync.SyncException;
 import dev.lockstep.sync.internal.outlet.EarlyProof;
 import dev.lockstep.sync.internal.outlet.TouchedKeys;
+import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Deployment;
-import io.netty.channel.EventLoopGroup;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -34,12 +34,12 @@ record LiveProof(
     }
 
     @Override
-    public @Nullable Comparison begin(TouchedKeys touched, EventLoopGroup loops, Consumer<String> told)
+    public @Nullable Comparison begin(TouchedKeys touched, ServerAccess access, Consumer<String> told)
             throws InterruptedException {
         LiveComparison comparison = new LiveComparison(opener.open(), settings, touched, whole, results);
         boolean listening = false;
         try {
-            comparison.listen(target, loops);
+            comparison.listen(access.loggingInAs(target));
             listening = true;
             return comparison;
         } catch (OperatorNeededException e) {

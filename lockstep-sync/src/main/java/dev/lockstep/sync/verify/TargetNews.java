@@ -1,11 +1,10 @@
 package dev.lockstep.sync.verify;
 
 import dev.lockstep.sync.internal.server.ChangeFeed;
+import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
-import io.netty.channel.EventLoopGroup;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
@@ -35,10 +34,10 @@ final class TargetNews implements ChangeFeed.Listener, AutoCloseable {
     }
 
     /** @throws OperatorNeededException if a primary refuses client tracking */
-    void listen(Deployment deployment, EventLoopGroup loops) throws RetryLaterException, InterruptedException {
+    void listen(ServerAccess access) throws RetryLaterException, InterruptedException {
         primaries = target.primaries();
         for (NodeAddress primary : primaries) {
-            feeds.add(ChangeFeed.tracking(deployment, loops, primary, this));
+            feeds.add(ChangeFeed.tracking(access, primary, this));
         }
         calls = new SideFacts(target).calls(unreported);
     }

@@ -11,8 +11,8 @@ import dev.lockstep.sync.internal.outlet.SharedLibraries;
 import dev.lockstep.sync.internal.outlet.Sweep;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.KeyDiffersException;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
@@ -123,11 +123,11 @@ public final class CrossSlots {
         Effect.SlotKey to = relocation.to();
         if (parts.next(to.slot())) {
             present(parts, from.slot());
-            Replies node = at(from.slot());
+            ServerConnection node = at(from.slot());
             long clock = node.expiries().clock(node);
             CommandWords expiry = node.expiries().about(from.bytes());
             CompletableFuture<Reply> expires = node.send(expiry);
-            byte[] value = Replies.bytes(node.ask(dump(from.bytes())));
+            byte[] value = node.ask(dump(from.bytes())).bytes();
             long time = node.expiries().of(node.await(expires, expiry), clock);
             if (value == null) {
                 throw new KeyDiffersException("the key that is renamed or copied is not there");
@@ -152,7 +152,7 @@ public final class CrossSlots {
             present(parts, transfer.fromSlot());
             byte[] element = transfer.element();
             if (element == null) {
-                element = Replies.bytes(at(transfer.fromSlot()).ask(transfer.peek()));
+                element = at(transfer.fromSlot()).ask(transfer.peek()).bytes();
             }
             if (element == null) {
                 throw new KeyDiffersException("there is nothing to be moved from one list to another");
@@ -180,7 +180,9 @@ public final class CrossSlots {
         for (int i = 0; i < values.size(); i++) {
             int place = computation.strangers().get(i);
             byte[] name = ascii(primaries.own().checkpoints(computation.slot()) + ":copy:" + place);
-            byte[] value = Replies.bytes(at(words.slot(place)).await(values.get(i), dump(words.bytes(place))));
+            byte[] value = at(words.slot(place))
+                    .await(values.get(i), dump(words.bytes(place)))
+                    .bytes();
             names.put(place, name);
             if (value != null) {
                 commands.add(applied(ascii("RESTORE"), name, ascii("0"), value, ascii("REPLACE")));
@@ -195,7 +197,7 @@ public final class CrossSlots {
     private void change(Effect.Functions functions, TargetNode primary)
             throws RetryLaterException, InterruptedException {
         try {
-            primary.replies().ask(functions.words());
+            primary.connection().ask(functions.words());
         } catch (OperatorNeededException e) {
             if (!functions.mayFail()) {
                 throw e;
@@ -203,8 +205,8 @@ public final class CrossSlots {
         }
     }
 
-    private Replies at(int slot) {
-        return primaries.of(slot).replies();
+    private ServerConnection at(int slot) {
+        return primaries.of(slot).connection();
     }
 
     private static CommandWords dump(byte[] key) {

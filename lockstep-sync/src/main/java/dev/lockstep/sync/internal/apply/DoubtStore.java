@@ -8,8 +8,8 @@ import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.OwnKeys;
 import dev.lockstep.sync.internal.outlet.ReplicaWait;
 import dev.lockstep.sync.internal.outlet.TargetStore;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.nio.charset.StandardCharsets;
@@ -27,7 +27,7 @@ public final class DoubtStore {
 
     private static final int TOGETHER = 1_000;
 
-    private final Replies records;
+    private final ServerConnection records;
     private final OwnKeys own;
     private final ReplicaWait replicated;
     private final LongSupplier clock;
@@ -43,8 +43,8 @@ public final class DoubtStore {
 
     public List<DatabaseKey> read() throws RetryLaterException, InterruptedException {
         List<DatabaseKey> keys = new ArrayList<>();
-        for (Reply each : Replies.elements(records.ask(CommandWords.of("SMEMBERS", own.doubts())))) {
-            byte[] text = Replies.bytes(each);
+        for (Reply each : records.ask("SMEMBERS", own.doubts()).elements()) {
+            byte[] text = each.bytes();
             if (text != null && Arrays.mismatch(text, lane) == lane.length) {
                 keys.add(parse(text));
             }

@@ -6,7 +6,6 @@ import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.SearchCommands;
 import dev.lockstep.sync.internal.command.Unit;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.source.SourceReader;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
@@ -99,21 +98,20 @@ public final class ForeignCommands {
     }
 
     private Facts ask(String name) throws RetryLaterException, InterruptedException {
-        List<Reply> told = Replies.elements(source.ask(CommandWords.of("COMMAND", "INFO", name)));
-        List<Reply> facts = told.isEmpty() ? List.of() : Replies.elements(told.get(0));
+        List<Reply> told = source.ask(CommandWords.of("COMMAND", "INFO", name)).elements();
+        List<Reply> facts = told.isEmpty() ? List.of() : told.get(0).elements();
         if (facts.size() < 6) {
             return new Facts(name, NONE);
         }
-        String called = Replies.text(facts.get(0));
-        boolean depend =
-                Replies.elements(facts.get(2)).stream().anyMatch(flag -> "movablekeys".equals(Replies.text(flag)));
+        String called = facts.get(0).string();
+        boolean depend = facts.get(2).elements().stream().anyMatch(flag -> "movablekeys".equals(flag.string()));
         return new Facts(
                 called == null ? name : called.toUpperCase(Locale.ROOT),
                 new Places(number(facts.get(3)), number(facts.get(4)), number(facts.get(5)), depend));
     }
 
     private static int number(Reply reply) {
-        return (int) Replies.number(reply, 0);
+        return (int) reply.number(0);
     }
 
     private @Nullable List<byte[]> keysOfOne(CommandWords words) throws RetryLaterException, InterruptedException {
@@ -123,8 +121,8 @@ public final class ForeignCommands {
         for (int i = 0; i < words.count(); i++) {
             question[i + 2] = words.bytes(i);
         }
-        List<byte[]> keys = Replies.elements(source.ask(CommandWords.of(question))).stream()
-                .map(Replies::bytes)
+        List<byte[]> keys = source.ask(CommandWords.of(question)).elements().stream()
+                .map(Reply::bytes)
                 .filter(key -> key != null)
                 .toList();
         return keys.isEmpty() ? null : keys;

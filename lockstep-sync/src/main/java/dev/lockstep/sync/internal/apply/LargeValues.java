@@ -14,8 +14,9 @@ import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.rdb.Conversion;
 import dev.lockstep.sync.internal.rdb.DumpPayload;
 import dev.lockstep.sync.internal.rdb.RdbType;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.trouble.ErrorReplyException;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.KeySlot;
@@ -28,7 +29,6 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.IntPredicate;
 import org.jspecify.annotations.Nullable;
@@ -91,13 +91,10 @@ public final class LargeValues {
         Long limit = limits.get(primary);
         if (limit == null) {
             primary.drain();
-            List<Reply> told = Replies.elements(
-                    primary.replies().askOrError(CommandWords.of("CONFIG", "GET", "proto-max-bulk-len")));
-            limit = told.size() < 2
-                    ? CommandStream.MAX_BULK
-                    : Long.parseLong(String.valueOf(Replies.text(told.get(1))));
+            String setting = primary.connection().setting("proto-max-bulk-len");
+            limit = setting == null ? CommandStream.MAX_BULK : Long.parseLong(setting);
             limits.put(primary, limit);
-            if (told.size() < 2) {
+            if (setting == null) {
                 assumed.add(primary);
             }
         }
@@ -128,11 +125,11 @@ public final class LargeValues {
             throws IOException, RetryLaterException, InterruptedException {
         Part place = new Part(database, KeySlot.of(key), selection.sourceSlot(key));
         TargetNode primary = primaryOf(place.slot());
-        Replies node = primary.replies();
+        ServerConnection node = primary.connection();
         byte[] part = ascii(place.name(selection.own()));
         long limit = limit(primary);
         primary.take(1);
-        route.of(0).replies().ask(CommandWords.of("HSET", selection.own().parts(), place.toString(), ""));
+        route.of(0).connection().ask("HSET", selection.own().parts(), place.toString(), "");
         node.enter(database);
         try {
             node.ask(CommandWords.of(ascii("UNLINK"), part));
@@ -190,11 +187,11 @@ public final class LargeValues {
         primary.drain();
         Refused refused = first.get();
         if (refused != null) {
-            primary.replies().await(CompletableFuture.completedFuture(refused.reply()), refused.command());
+            primary.connection().accepted(refused.reply(), refused.command());
         }
     }
 
-    private static void rename(Replies node, byte[] part, byte[] key, long expireAt)
+    private static void rename(ServerConnection node, byte[] part, byte[] key, long expireAt)
             throws RetryLaterException, InterruptedException {
         List<CommandWords> commands = new ArrayList<>();
         commands.add(CommandWords.of(ascii("UNLINK"), key)); // RENAME would free the old value while all clients wait
@@ -204,9 +201,9 @@ public final class LargeValues {
         }
         try {
             node.together(commands.toArray(CommandWords[]::new));
-        } catch (OperatorNeededException e) {
+        } catch (ErrorReplyException e) {
             // A hash whose fields have all expired is gone, and so is the key now.
-            if (!String.valueOf(e.getMessage()).endsWith("no such key")) {
+            if (!e.error().endsWith("no such key")) {
                 throw e;
             }
         }
@@ -214,11 +211,10 @@ public final class LargeValues {
 
     /** Removes what an earlier run has left of values in these slots. */
     public void removeLeftovers(IntPredicate slots) throws RetryLaterException, InterruptedException {
-        List<Reply> noted = Replies.elements(route.of(0)
-                .replies()
-                .ask(CommandWords.of("HGETALL", selection.own().parts())));
+        List<Reply> noted =
+                route.of(0).connection().ask("HGETALL", selection.own().parts()).elements();
         for (int i = 0; i < noted.size(); i += 2) {
-            String[] place = String.valueOf(Replies.text(noted.get(i))).split(" ", -1);
+            String[] place = String.valueOf(noted.get(i).string()).split(" ", -1);
             Part part = new Part(Integer.parseInt(place[0]), Integer.parseInt(place[1]), Integer.parseInt(place[2]));
             if (slots.test(part.sourceSlot())) {
                 remove(part);
@@ -227,15 +223,15 @@ public final class LargeValues {
     }
 
     private void remove(Part part) throws RetryLaterException, InterruptedException {
-        Replies node = primaryOf(part.slot()).replies();
+        ServerConnection node = primaryOf(part.slot()).connection();
         node.enter(part.database());
-        node.ask(CommandWords.of("UNLINK", part.name(selection.own())));
+        node.ask("UNLINK", part.name(selection.own()));
         node.leave(part.database());
         forget(part);
     }
 
     private void forget(Part part) throws RetryLaterException, InterruptedException {
-        route.of(0).replies().ask(CommandWords.of("HDEL", selection.own().parts(), part.toString()));
+        route.of(0).connection().ask("HDEL", selection.own().parts(), part.toString());
     }
 
     private TargetNode primaryOf(int slot) throws RetryLaterException, InterruptedException {

@@ -7,12 +7,12 @@ import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.outlet.SlotRouting;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.rdb.Conversion;
-import dev.lockstep.sync.internal.server.Pipeline;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.io.IOException;
 import java.util.HashSet;
+import java.util.List;
 import java.util.Set;
 
 /** Finds out whether the target reads a module's type, from one value of each type. Confined to one thread. */
@@ -47,10 +47,11 @@ public final class ModuleTrial {
             return;
         }
         tried.add(type);
-        Pipeline trial = new Pipeline(primary.link(), primary.replies());
-        trial.add(CommandWords.of(ascii("RESTORE"), key, ascii("1"), value.bytes(), ascii("REPLACE"), ascii("ABSTTL")));
-        trial.add(CommandWords.of(ascii("UNLINK"), key)); // in import mode Valkey keeps even an expired key
-        if (trial.await().get(0) instanceof Reply.Failure failure && isUnreadable(failure.text())) {
+        CommandWords restore =
+                CommandWords.of(ascii("RESTORE"), key, ascii("1"), value.bytes(), ascii("REPLACE"), ascii("ABSTTL"));
+        CommandWords unlink = CommandWords.of(ascii("UNLINK"), key); // in import mode Valkey keeps even an expired key
+        if (primary.connection().askAll(List.of(restore, unlink)).get(0) instanceof Reply.Failure failure
+                && isUnreadable(failure.text())) {
             throw new OperatorNeededException(advice(type));
         }
     }

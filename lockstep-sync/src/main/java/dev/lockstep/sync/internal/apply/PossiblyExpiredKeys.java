@@ -17,8 +17,8 @@ import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.ExpiryGrace;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.server.ExpiryTimes;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.DivergenceException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.SlotRange;
@@ -97,7 +97,7 @@ public final class PossiblyExpiredKeys {
 
     /** Asks the target about the keys that are named for the first time, including those that these units create. */
     private void ask(List<Unit> units, boolean gracing) throws RetryLaterException, InterruptedException {
-        Map<DatabaseKey, Replies> asked = new LinkedHashMap<>();
+        Map<DatabaseKey, ServerConnection> asked = new LinkedHashMap<>();
         Set<DatabaseKey> replacedHere = new HashSet<>();
         for (Unit unit : units) {
             for (int i = 0; i < unit.count(); i++) {
@@ -119,7 +119,7 @@ public final class PossiblyExpiredKeys {
                         int slot = primaries.isSharded() ? words.slot(place) : 0;
                         asked.put(
                                 DatabaseKey.of(key.database(), words.bytes(place)),
-                                primaries.of(slot).replies());
+                                primaries.of(slot).connection());
                     }
                 }
             }
@@ -127,14 +127,14 @@ public final class PossiblyExpiredKeys {
         if (asked.isEmpty()) {
             return;
         }
-        Replies any = asked.values().iterator().next();
+        ServerConnection any = asked.values().iterator().next();
         ExpiryTimes expiries = any.expiries();
         long clock = expiries.clock(any);
         List<CompletableFuture<Reply>> times = call(asked, key -> expiries.about(key.bytes()));
-        Map<DatabaseKey, Replies> there = new LinkedHashMap<>();
+        Map<DatabaseKey, ServerConnection> there = new LinkedHashMap<>();
         List<Long> later = new ArrayList<>();
         int at = 0;
-        for (Map.Entry<DatabaseKey, Replies> each : asked.entrySet()) {
+        for (Map.Entry<DatabaseKey, ServerConnection> each : asked.entrySet()) {
             long time = expiries.of(each.getValue().await(times.get(at++), CommandWords.of(expiries.command())), clock);
             if (gracing && time >= 0 && !ExpiryGrace.isGraced(time)) {
                 there.put(each.getKey(), each.getValue());
@@ -146,20 +146,20 @@ public final class PossiblyExpiredKeys {
         List<CompletableFuture<Reply>> set =
                 call(there, key -> CommandWords.of(PEXPIREAT, key.bytes(), ascii(Long.toString(later.get(next[0]++)))));
         at = 0;
-        for (Map.Entry<DatabaseKey, Replies> each : there.entrySet()) {
+        for (Map.Entry<DatabaseKey, ServerConnection> each : there.entrySet()) {
             grace(each.getKey());
-            if (Replies.number(each.getValue().await(set.get(at++), CommandWords.of(PEXPIREAT)), -2) == 0) {
+            if (each.getValue().await(set.get(at++), CommandWords.of(PEXPIREAT)).number(-2) == 0) {
                 note(each.getKey(), false); // it expired in between
             }
         }
     }
 
     private List<CompletableFuture<Reply>> call(
-            Map<DatabaseKey, Replies> keys, Function<DatabaseKey, CommandWords> question) {
+            Map<DatabaseKey, ServerConnection> keys, Function<DatabaseKey, CommandWords> question) {
         List<CompletableFuture<Reply>> replies = new ArrayList<>();
         int database = 0;
-        Replies last = null;
-        for (Map.Entry<DatabaseKey, Replies> each : keys.entrySet()) {
+        ServerConnection last = null;
+        for (Map.Entry<DatabaseKey, ServerConnection> each : keys.entrySet()) {
             last = each.getValue();
             if (each.getKey().database() != database) {
                 database = each.getKey().database();

@@ -5,7 +5,6 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 import dev.lockstep.sync.internal.command.Resp;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.rdb.RdbString;
-import dev.lockstep.sync.internal.server.PassingErrors;
 import dev.lockstep.sync.internal.server.Reply;
 import io.netty.buffer.ByteBuf;
 import java.util.Arrays;
@@ -135,9 +134,7 @@ final class SnapshotBatch implements Consumer<Reply> {
         if (reply instanceof Reply.Failure failure
                 && !(mayLackKeys && LACKS_KEY.matcher(failure.text()).find())) {
             to.fail(new TargetNode.Trouble(
-                    to.link().node() + " answered: " + failure.text(),
-                    !PassingErrors.isPassing(failure),
-                    places[answered]));
+                    to.link().node() + " answered: " + failure.text(), failure, places[answered]));
         }
         if (++answered == count) {
             done = true;

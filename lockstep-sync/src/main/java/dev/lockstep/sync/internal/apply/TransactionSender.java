@@ -4,7 +4,6 @@ import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
-import dev.lockstep.sync.internal.server.PassingErrors;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.DivergenceException;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
@@ -169,8 +168,8 @@ public final class TransactionSender {
         ApplyQueue.Transaction transaction = ending.of().transaction();
         TargetNode primary = primaries.of(transaction.slot());
         Reply.Failure refusal = ending.refusal();
-        if (refusal != null && PassingErrors.isPassing(refusal)) {
-            throw new RetryLaterException(primary.node() + " answered: " + refusal.text());
+        if (refusal != null && refusal.isPassing()) {
+            throw new RetryLaterException(primary.node() + " answered: " + refusal.text(), refusal.code());
         }
         if (refusal != null) {
             throw new OperatorNeededException(

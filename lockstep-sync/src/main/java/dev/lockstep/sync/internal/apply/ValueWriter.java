@@ -8,11 +8,8 @@ import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.RestoreCommand;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
-import dev.lockstep.sync.internal.server.PassingErrors;
-import dev.lockstep.sync.internal.server.Pipeline;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.KeySlot;
 import java.util.ArrayList;
@@ -21,7 +18,9 @@ import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
+import java.util.concurrent.CompletableFuture;
 import java.util.function.IntPredicate;
+import java.util.stream.Collectors;
 import org.jspecify.annotations.Nullable;
 
 /** Puts whole values in place at the target, and deletes the keys that have none. Confined to one thread. */
@@ -82,7 +81,7 @@ public final class ValueWriter {
 
     private void send(Map<Integer, List<Write>> byDatabase) throws RetryLaterException, InterruptedException {
         // Only a single node has several databases. If it refuses one, no key may follow.
-        Replies single = target.of(0).replies();
+        ServerConnection single = target.of(0).connection();
         for (Map.Entry<Integer, List<Write>> each : byDatabase.entrySet()) {
             single.enter(each.getKey());
             sendSelected(each.getValue());
@@ -91,25 +90,20 @@ public final class ValueWriter {
     }
 
     private void sendSelected(List<Write> writes) throws RetryLaterException, InterruptedException {
-        record Batch(Pipeline pipeline, List<DatabaseKey> keys) {}
-        Map<TargetNode, Batch> batches = new HashMap<>();
-        for (Write write : writes) {
-            Batch batch = batches.computeIfAbsent(
-                    write.primary(), node -> new Batch(new Pipeline(node.link(), node.replies()), new ArrayList<>()));
-            batch.pipeline().add(write.command());
-            batch.keys().add(write.key());
-        }
-        batches.values().forEach(batch -> batch.pipeline().send());
-        for (Map.Entry<TargetNode, Batch> each : batches.entrySet()) {
-            List<Reply> replies = each.getValue().pipeline().await();
+        Map<TargetNode, List<Write>> batches = writes.stream().collect(Collectors.groupingBy(Write::primary));
+        Map<TargetNode, CompletableFuture<List<Reply>>> sent = new HashMap<>();
+        batches.forEach((primary, batch) -> sent.put(
+                primary,
+                primary.connection().sendAll(batch.stream().map(Write::command).toList())));
+        for (Map.Entry<TargetNode, List<Write>> batch : batches.entrySet()) {
+            TargetNode primary = batch.getKey();
+            List<Reply> replies = primary.connection().awaitAll(Objects.requireNonNull(sent.get(primary)));
             for (int i = 0; i < replies.size(); i++) {
                 if (replies.get(i) instanceof Reply.Failure failure) {
-                    String why = each.getKey().node() + " of the target refused the "
-                            + each.getValue().keys().get(i) + ": " + failure.text();
-                    if (PassingErrors.isPassing(failure)) {
-                        throw new RetryLaterException(why);
-                    }
-                    throw new OperatorNeededException(why + ". Remove the cause, or leave the key out with --exclude");
+                    throw failure.retryOrStop(
+                            primary.node() + " of the target refused the "
+                                    + batch.getValue().get(i).key() + ": " + failure.text(),
+                            ". Remove the cause, or leave the key out with --exclude");
                 }
             }
         }

@@ -3,23 +3,20 @@ package dev.lockstep.sync.internal.backup;
 import dev.lockstep.sync.internal.archive.Moment;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.server.CommandStats;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.server.ServerProbe;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.source.SourceNodes;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
-import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.Shard;
-import dev.lockstep.topology.TopologyWatcher;
-import io.netty.channel.EventLoopGroup;
+import dev.lockstep.topology.internal.Keyspace;
 import java.time.Clock;
 import java.time.Duration;
 import java.time.Instant;
 import java.time.temporal.ChronoUnit;
 import java.util.ArrayList;
-import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -31,7 +28,6 @@ public final class MomentSource implements AutoCloseable {
 
     private static final Duration PATIENCE = Duration.ofSeconds(2);
     private static final CommandWords INFO = CommandWords.of("INFO");
-    private static final Pattern KEYS = Pattern.compile("(?m)^db\\d+:keys=(\\d{1,12})");
     private static final Pattern SERVER_TIME = Pattern.compile("(?m)^server_time_usec:(\\d{1,18})");
     private static final CommandWords EXEC = CommandWords.of("EXEC");
     private static final int ATTEMPTS_IN_A_MOVE = 3;
@@ -39,21 +35,18 @@ public final class MomentSource implements AutoCloseable {
     /** A server's clock is a little behind while it works. */
     private static final int MARGIN_MILLIS = 5;
 
-    private final Deployment source;
+    private final ServerAccess source;
     private final boolean sharded;
-    private final TopologyWatcher watcher;
-    private final EventLoopGroup loops;
     private final Clock clock;
-    private final Map<NodeAddress, ServerProbe> probes = new HashMap<>();
+    private final SourceNodes nodes;
     private final MomentSchedule schedule = new MomentSchedule();
     private @Nullable Instant serverTime;
     private Duration took = Duration.ZERO;
 
-    public MomentSource(Deployment source, TopologyWatcher watcher, EventLoopGroup loops, Clock clock) {
+    public MomentSource(ServerAccess source, Clock clock) {
         this.source = source;
-        this.sharded = source.mode() == Deployment.Mode.CLUSTER;
-        this.watcher = watcher;
-        this.loops = loops;
+        this.sharded = source.isSharded();
+        this.nodes = new SourceNodes(source, ServerAccess.PROBE, PATIENCE);
         this.clock = clock;
     }
 
@@ -91,7 +84,7 @@ public final class MomentSource implements AutoCloseable {
     }
 
     private Moment ask(int pauseMillis) throws RetryLaterException, InterruptedException {
-        List<Replies> primaries = primaries();
+        List<ServerConnection> primaries = primaries();
         Instant began = clock.instant();
         for (int attempt = 0; attempt < (pauseMillis > 0 ? 1 : ATTEMPTS_IN_A_MOVE); attempt++) {
             List<PrimaryAnswer> answers = round(primaries, pauseMillis);
@@ -108,12 +101,12 @@ public final class MomentSource implements AutoCloseable {
         throw new RetryLaterException("slots were moving to and fro, or had no owner that answered");
     }
 
-    private List<PrimaryAnswer> round(List<Replies> primaries, int pauseMillis)
+    private List<PrimaryAnswer> round(List<ServerConnection> primaries, int pauseMillis)
             throws RetryLaterException, InterruptedException {
         CommandWords pause = CommandWords.of("CLIENT", "PAUSE", Integer.toString(pauseMillis), "WRITE");
         List<CompletableFuture<Reply>> paused = new ArrayList<>();
         List<CompletableFuture<Reply>> asked = new ArrayList<>();
-        for (Replies node : primaries) {
+        for (ServerConnection node : primaries) {
             if (pauseMillis > 0) {
                 paused.add(node.send(pause));
             }
@@ -133,12 +126,12 @@ public final class MomentSource implements AutoCloseable {
         }
         List<PrimaryAnswer> answers = new ArrayList<>();
         for (Reply reply : replies) {
-            answers.add(answer(sharded ? Replies.elements(reply) : List.of(reply)));
+            answers.add(answer(sharded ? reply.elements() : List.of(reply)));
         }
         return answers;
     }
 
-    private CompletableFuture<Reply> question(Replies node) {
+    private CompletableFuture<Reply> question(ServerConnection node) {
         if (!sharded) {
             return node.send(INFO);
         }
@@ -150,8 +143,8 @@ public final class MomentSource implements AutoCloseable {
     }
 
     private PrimaryAnswer answer(List<Reply> replies) throws RetryLaterException {
-        Position position = Replies.ofPrimary(replies.get(0));
-        String info = String.valueOf(Replies.text(replies.get(0)));
+        Position position = replies.get(0).primaryPosition();
+        String info = String.valueOf(replies.get(0).string());
         if (position == null) {
             throw new RetryLaterException("a shard was changing its primary");
         }
@@ -162,21 +155,21 @@ public final class MomentSource implements AutoCloseable {
                 .matcher(info)
                 .results()
                 .forEach(time -> serverTime = Instant.ofEpochMilli(Long.parseLong(time.group(1)) / 1_000));
-        Map<String, Long> calls = CommandStats.calls(sharded ? String.valueOf(Replies.text(replies.get(2))) : "");
+        Map<String, Long> calls =
+                CommandStats.calls(sharded ? String.valueOf(replies.get(2).string()) : "");
         return new PrimaryAnswer(
                 position,
-                KEYS.matcher(info)
-                        .results()
-                        .mapToLong(line -> Long.parseLong(line.group(1)))
+                Keyspace.of(replies.get(0).info()).stream()
+                        .mapToLong(Keyspace::keys)
                         .sum(),
-                sharded ? String.valueOf(Replies.text(replies.get(1))) : "",
+                sharded ? String.valueOf(replies.get(1).string()) : "",
                 calls.getOrDefault("restore-asking", 0L),
                 calls.getOrDefault("migrate", 0L));
     }
 
-    private List<Replies> primaries() throws RetryLaterException, InterruptedException {
-        List<Replies> primaries = new ArrayList<>();
-        for (Shard shard : watcher.current().shards()) {
+    private List<ServerConnection> primaries() throws RetryLaterException, InterruptedException {
+        List<ServerConnection> primaries = new ArrayList<>();
+        for (Shard shard : source.shards()) {
             Node primary = shard.primary();
             if (!Recorders.mayHaveKeys(shard)) {
                 continue;
@@ -184,12 +177,7 @@ public final class MomentSource implements AutoCloseable {
             if (primary == null || !primary.reachable()) {
                 throw new RetryLaterException("shard " + shard.name() + " had no primary that answered the backup");
             }
-            ServerProbe probe = probes.get(primary.address());
-            if (probe == null) {
-                probe = ServerProbe.open(source, PATIENCE, loops, primary.address());
-                probes.put(primary.address(), probe);
-            }
-            primaries.add(probe.replies());
+            primaries.add(nodes.of(primary));
         }
         return primaries;
     }
@@ -197,7 +185,6 @@ public final class MomentSource implements AutoCloseable {
     /** It connects again at the next question. */
     @Override
     public void close() {
-        probes.values().forEach(ServerProbe::close);
-        probes.clear();
+        nodes.close();
     }
 }

@@ -6,6 +6,7 @@ import dev.lockstep.sync.internal.key.SlotSets;
 import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.SlotRange;
+import dev.lockstep.topology.internal.NodeLine;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.BitSet;
@@ -96,9 +97,9 @@ record PrimaryAnswer(Position position, long keys, String nodes, long keysIn, lo
 
     /** Whether it takes a node for a living primary. A mark may outlast the node that it names. */
     private boolean serves(String id) {
-        return nodes.lines()
-                .filter(line -> line.startsWith(id + " "))
-                .map(line -> List.of(line.split(" ", -1)[2].split(",", -1)))
-                .anyMatch(flags -> flags.contains("master") && !flags.contains("fail"));
+        return NodeLine.parseAll(nodes).stream()
+                .anyMatch(line -> line.id().equals(id)
+                        && line.isPrimary()
+                        && !line.flags().contains("fail"));
     }
 }

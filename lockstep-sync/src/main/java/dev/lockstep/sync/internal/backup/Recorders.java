@@ -1,7 +1,7 @@
 package dev.lockstep.sync.internal.backup;
 
 import dev.lockstep.sync.internal.archive.BackupFolder;
-import dev.lockstep.sync.internal.custody.ShardNumbers;
+import dev.lockstep.sync.internal.server.Shards;
 import dev.lockstep.sync.internal.source.PsyncSource;
 import dev.lockstep.sync.internal.source.SourceListener;
 import dev.lockstep.sync.internal.spool.Spool;
@@ -92,7 +92,7 @@ public final class Recorders {
         if (lanes.containsKey(shard.name())) {
             return;
         }
-        Set<String> histories = ShardNumbers.histories(shard);
+        Set<String> histories = Shards.histories(shard);
         backup.runs().stream()
                 .filter(run -> isFree(run.shard()) && run.canContinue(histories))
                 .reduce((earlier, later) -> later)

@@ -1,7 +1,6 @@
 package dev.lockstep.sync.internal.backup;
 
 import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.nio.charset.StandardCharsets;
@@ -56,9 +55,9 @@ public final class TrueNames {
     }
 
     private static @Nullable String told(Reply reply) {
-        return Replies.elements(reply).stream()
-                .flatMap(command -> Replies.elements(command).stream().limit(1))
-                .map(Replies::text)
+        return reply.elements().stream()
+                .flatMap(command -> command.elements().stream().limit(1))
+                .map(Reply::string)
                 .filter(Objects::nonNull)
                 .findFirst()
                 .orElse(null);

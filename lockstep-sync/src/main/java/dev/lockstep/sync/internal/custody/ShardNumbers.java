@@ -1,8 +1,7 @@
 package dev.lockstep.sync.internal.custody;
 
 import dev.lockstep.sync.internal.outlet.ShardRecord;
-import dev.lockstep.topology.Node;
-import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.sync.internal.server.Shards;
 import dev.lockstep.topology.Shard;
 import dev.lockstep.topology.SlotRange;
 import dev.lockstep.topology.internal.KeySlot;
@@ -60,8 +59,8 @@ public record ShardNumbers(
         Map<ShardRecord, Shard> known = new LinkedHashMap<>();
         for (ShardRecord record : records) {
             shards.stream()
-                    .filter(shard ->
-                            !known.containsValue(shard) && histories(shard).contains(record.history()))
+                    .filter(shard -> !known.containsValue(shard)
+                            && Shards.histories(shard).contains(record.history()))
                     .findFirst()
                     .ifPresent(shard -> known.put(record, shard));
         }
@@ -87,19 +86,6 @@ public record ShardNumbers(
             }
         }
         return claimed(shards, numbered, known.keySet());
-    }
-
-    /** The history of a shard's primary, and the one that it continues. */
-    public static Set<String> histories(Shard shard) {
-        Node primary = shard.primary();
-        ReplicationInfo info = primary == null ? null : primary.info();
-        if (info == null) {
-            return Set.of();
-        }
-        String parent = info.parentHistory();
-        return parent == null
-                ? Set.of(info.position().history())
-                : Set.of(info.position().history(), parent);
     }
 
     /** How many slots a shard and a record have in common. */

@@ -2,7 +2,6 @@ package dev.lockstep.sync.internal.keywise;
 
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.server.CommandStats;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import java.util.HashSet;
 import java.util.Map;
@@ -35,7 +34,7 @@ record CommandCounts(Map<String, Long> calls) {
     }
 
     static CommandCounts of(Reply info) {
-        return new CommandCounts(CommandStats.calls(Replies.info(info).text()));
+        return new CommandCounts(CommandStats.calls(info.info().text()));
     }
 
     boolean areKnown() {

@@ -61,8 +61,8 @@ final class Coverage implements AutoCloseable {
         for (NodeAddress node : kind == News.Kind.NONE ? List.<NodeAddress>of() : source.addresses()) {
             feeds.add(new NodeFeeds(
                     listener -> kind == News.Kind.TRACKING
-                            ? ChangeFeed.tracking(setup.source(), setup.loops(), node, listener)
-                            : ChangeFeed.events(setup.source(), setup.loops(), node, listener),
+                            ? ChangeFeed.tracking(setup.source(), node, listener)
+                            : ChangeFeed.events(setup.source(), node, listener),
                     marks,
                     flushes,
                     selection));

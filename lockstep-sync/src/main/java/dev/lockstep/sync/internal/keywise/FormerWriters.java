@@ -1,10 +1,9 @@
 package dev.lockstep.sync.internal.keywise;
 
-import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.outlet.Ownership;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
-import dev.lockstep.sync.internal.server.Replies;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
 import java.util.HashMap;
@@ -22,14 +21,14 @@ final class FormerWriters {
     /** Must precede the session's first write. A user who may not call CLIENT ID does without this. */
     void replaceBy(TargetNodes target) throws RetryLaterException, InterruptedException {
         for (TargetNode primary : target.all()) {
-            Replies node = primary.replies();
-            long own = Replies.number(node.askOrError(CommandWords.of("CLIENT", "ID")), -1);
+            ServerConnection node = primary.connection();
+            long own = node.askOrError("CLIENT", "ID").number(-1);
             long former = ids.getOrDefault(primary.node(), -1L);
             if (former >= 0 && former < own) {
-                String list =
-                        String.valueOf(Replies.text(node.ask(CommandWords.of("CLIENT", "LIST", "TYPE", "NORMAL"))));
+                String list = String.valueOf(
+                        node.ask("CLIENT", "LIST", "TYPE", "NORMAL").string());
                 if (haveOneName(list, former, own)) {
-                    node.ask(CommandWords.of("CLIENT", "KILL", "ID", Long.toString(former)));
+                    node.ask("CLIENT", "KILL", "ID", Long.toString(former));
                 }
             }
             ids.put(primary.node(), own);

@@ -5,13 +5,12 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.outlet.SharedLibraries;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
-import dev.lockstep.sync.internal.server.PassingErrors;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.internal.ErrorCode;
 import java.nio.ByteBuffer;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
 import java.util.function.Consumer;
@@ -29,10 +28,10 @@ final class FunctionCopy {
         Map<String, ByteBuffer> wanted = new TreeMap<>();
         for (Reply told : source.askAll(LIST)) {
             if (told instanceof Reply.Failure failure) {
-                if (PassingErrors.isPassing(failure)) {
+                if (failure.isPassing()) {
                     throw new RetryLaterException("the source answered FUNCTION LIST with: " + failure.text());
                 }
-                if (failure.is("NOPERM")) {
+                if (failure.is(ErrorCode.NOPERM)) {
                     leftOut.accept("Libraries of functions are not copied, because the source's user may not list them."
                             + " If the source has any, grant +function|list");
                 }
@@ -40,7 +39,7 @@ final class FunctionCopy {
             }
             libraries(told).forEach(wanted::putIfAbsent);
         }
-        for (Replies node : target.replies()) {
+        for (ServerConnection node : target.connections()) {
             // A target without functions is in the way only if the source has some.
             Map<String, ByteBuffer> present = libraries(wanted.isEmpty() ? node.askOrError(LIST) : node.ask(LIST));
             if (target.own().isNamed()) {
@@ -55,11 +54,12 @@ final class FunctionCopy {
         }
     }
 
-    private static void makeEqual(Replies node, Map<String, ByteBuffer> present, Map<String, ByteBuffer> wanted)
+    private static void makeEqual(
+            ServerConnection node, Map<String, ByteBuffer> present, Map<String, ByteBuffer> wanted)
             throws RetryLaterException, InterruptedException {
         for (String name : present.keySet()) {
             if (!wanted.containsKey(name)) {
-                node.ask(CommandWords.of("FUNCTION", "DELETE", name));
+                node.ask("FUNCTION", "DELETE", name);
             }
         }
         Map<String, ByteBuffer> refused = new TreeMap<>();
@@ -72,7 +72,7 @@ final class FunctionCopy {
         // A function may have moved from one library to another, whose old form still has its name.
         for (String name : refused.keySet()) {
             if (present.containsKey(name)) {
-                node.ask(CommandWords.of("FUNCTION", "DELETE", name));
+                node.ask("FUNCTION", "DELETE", name);
             }
         }
         for (ByteBuffer code : refused.values()) {
@@ -89,15 +89,9 @@ final class FunctionCopy {
     /** The code of each library by its name. */
     private static Map<String, ByteBuffer> libraries(Reply list) {
         Map<String, ByteBuffer> libraries = new HashMap<>();
-        for (Reply library : Replies.elements(list)) {
-            List<Reply> facts = Replies.elements(library);
-            String name = null;
-            byte[] code = null;
-            for (int i = 0; i + 1 < facts.size(); i += 2) {
-                String fact = Replies.text(facts.get(i));
-                name = "library_name".equals(fact) ? Replies.text(facts.get(i + 1)) : name;
-                code = "library_code".equals(fact) ? Replies.bytes(facts.get(i + 1)) : code;
-            }
+        for (Reply library : list.elements()) {
+            String name = library.field("library_name").string();
+            byte[] code = library.field("library_code").bytes();
             if (name != null && code != null) {
                 libraries.put(name, ByteBuffer.wrap(code));
             }

@@ -4,12 +4,10 @@ import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.Throttle;
+import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.trouble.DivergenceException;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import dev.lockstep.topology.Deployment;
-import dev.lockstep.topology.TopologyWatcher;
-import io.netty.channel.EventLoopGroup;
 import java.time.Duration;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
@@ -34,15 +32,12 @@ public final class KeywiseCopy implements Runnable {
     /**
      * What all sessions share.
      *
-     * @param loops for the connections to the source
      * @param throttle limits the reads, and so the writes
      * @param heapBytes of which the marks, the digests and single values get their shares
      * @param checkEvery the pause before a slow round checks the feeds
      */
     public record Setup(
-            Deployment source,
-            TopologyWatcher watcher,
-            EventLoopGroup loops,
+            ServerAccess source,
             CopyContext context,
             Throttle throttle,
             long heapBytes,
@@ -106,12 +101,11 @@ public final class KeywiseCopy implements Runnable {
     }
 
     private void runSession() throws RetryLaterException, InterruptedException {
-        try (SourcePrimaries source =
-                        new SourcePrimaries(setup.watcher(), setup.source().mode() == Deployment.Mode.CLUSTER);
+        try (SourcePrimaries source = new SourcePrimaries(setup.source());
                 TargetNodes target = setup.context().connect()) {
             formerWriters.replaceBy(target);
-            source.connect(setup.source(), setup.loops());
-            News news = News.offeredBy(setup.source(), setup.loops(), source.addresses());
+            source.connect();
+            News news = News.offeredBy(setup.source(), source.addresses());
             setup.progress().news(news);
             marks.everything();
             KeywiseSession session = new KeywiseSession(setup, source, target, news, marks, stuck, requests);

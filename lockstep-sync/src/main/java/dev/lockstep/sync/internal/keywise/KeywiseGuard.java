@@ -107,7 +107,8 @@ final class KeywiseGuard {
         if (lostBefore == null && 2 * lacking <= all) {
             return;
         }
-        String lost = lostBefore != null ? lostBefore : (source.all().indexOf(primary) + 1) + " " + primary.replies();
+        String lost =
+                lostBefore != null ? lostBefore : (source.all().indexOf(primary) + 1) + " " + primary.connection();
         notes.write(Note.LOST, lost);
         throw new SourceLostDataException(String.format(
                 Locale.ROOT,

@@ -6,7 +6,6 @@ import dev.lockstep.sync.internal.outlet.ReplicaWait;
 import dev.lockstep.sync.internal.outlet.ShardRecord;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.outlet.TargetStore;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.List;
@@ -54,7 +53,7 @@ public final class KeywiseRecords {
     void begin(SourcePrimaries source) throws RetryLaterException, InterruptedException {
         List<Reply> told = source.askAll(CommandWords.of("INFO", "replication"));
         for (int i = 0; i < told.size(); i++) {
-            String history = Replies.info(told.get(i)).field("master_replid");
+            String history = told.get(i).info().field("master_replid");
             store.write(record(i + 1, ShardRecord.Phase.DIVERGED, Objects.requireNonNullElse(history, NO_HISTORY)));
         }
         for (ShardRecord former : store.memory().lanes()) {

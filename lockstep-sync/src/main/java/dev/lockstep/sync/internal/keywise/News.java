@@ -2,14 +2,12 @@ package dev.lockstep.sync.internal.keywise;
 
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.server.ChangeFeed;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.server.ServerProbe;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
-import io.netty.channel.EventLoopGroup;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
 
@@ -42,12 +40,12 @@ public record News(Kind kind, boolean certain, String why) {
     };
 
     /** The best kind that all of these primaries allow. Changes nothing there. */
-    public static News offeredBy(Deployment source, EventLoopGroup loops, List<NodeAddress> primaries)
+    public static News offeredBy(ServerAccess source, List<NodeAddress> primaries)
             throws RetryLaterException, InterruptedException {
         String noTracking;
         try {
             for (NodeAddress node : primaries) {
-                ChangeFeed.tracking(source, loops, node, DEAF).close();
+                ChangeFeed.tracking(source, node, DEAF).close();
             }
             return new News(Kind.TRACKING, true, "");
         } catch (OperatorNeededException e) {
@@ -55,8 +53,8 @@ public record News(Kind kind, boolean certain, String why) {
         }
         boolean certain = true;
         for (NodeAddress node : primaries) {
-            try (ServerProbe probe = ServerProbe.open(source, loops, node)) {
-                String flags = flags(probe.ask(SETTING));
+            try (ServerConnection probe = source.probe(node)) {
+                String flags = flags(probe.askOrError(SETTING));
                 if (flags != null && !tellAll(flags)) {
                     return new News(
                             Kind.NONE,
@@ -65,7 +63,7 @@ public record News(Kind kind, boolean certain, String why) {
                                     + "', and would have to hold E and A");
                 }
                 certain &= flags != null;
-                ChangeFeed.events(source, loops, node, DEAF).close();
+                ChangeFeed.events(source, node, DEAF).close();
             } catch (OperatorNeededException e) {
                 return new News(Kind.NONE, false, noTracking + "; " + e.getMessage());
             }
@@ -75,8 +73,8 @@ public record News(Kind kind, boolean certain, String why) {
 
     /** The flags in a reply to {@link #SETTING}; null if the server hides them. */
     static @Nullable String flags(Reply reply) {
-        List<Reply> setting = Replies.elements(reply);
-        return setting.size() == 2 ? Replies.text(setting.get(1)) : null;
+        List<Reply> setting = reply.elements();
+        return setting.size() == 2 ? setting.get(1).string() : null;
     }
 
     static boolean tellAll(@Nullable String flags) {

@@ -3,25 +3,19 @@ package dev.lockstep.sync.internal.keywise;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.SlotSets;
-import dev.lockstep.sync.internal.outlet.TargetTopology;
-import dev.lockstep.sync.internal.server.ExpiryTimes;
 import dev.lockstep.sync.internal.server.NoTouch;
-import dev.lockstep.sync.internal.server.Pipeline;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.server.ServerLink;
-import dev.lockstep.sync.internal.server.ServerLinkOpener;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.server.Shards;
 import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Shard;
-import dev.lockstep.topology.TopologyWatcher;
 import dev.lockstep.topology.internal.InfoText;
 import dev.lockstep.topology.internal.KeySlot;
 import dev.lockstep.topology.internal.Keyspace;
-import io.netty.channel.EventLoopGroup;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.BitSet;
@@ -48,19 +42,12 @@ final class SourcePrimaries implements AutoCloseable {
     private static final String NO_HISTORY = "0".repeat(40);
 
     /** @param runId of its process; empty if it does not say */
-    record Primary(String shard, ServerLink link, Replies replies, String runId) {
-
-        /** Throws if the reply is a refusal. */
-        Reply accepted(Reply reply, CommandWords command) throws RetryLaterException, InterruptedException {
-            return replies.await(CompletableFuture.completedFuture(reply), command);
-        }
-    }
+    record Primary(String shard, ServerConnection connection, String runId) {}
 
     /** Commands for one database of one primary. */
     record Question(Primary primary, int database, List<CommandWords> commands) {}
 
-    private final TopologyWatcher watcher;
-    private final boolean sharded;
+    private final ServerAccess source;
     private final List<Primary> all = new ArrayList<>();
     private final Map<Primary, SlotView> views = new HashMap<>();
     private final @Nullable Primary[] owners = new Primary[KeySlot.COUNT];
@@ -69,30 +56,25 @@ final class SourcePrimaries implements AutoCloseable {
 
     private long moves;
 
-    SourcePrimaries(TopologyWatcher watcher, boolean sharded) {
-        this.watcher = watcher;
-        this.sharded = sharded;
+    SourcePrimaries(ServerAccess source) {
+        this.source = source;
     }
 
-    void connect(Deployment source, EventLoopGroup loops) throws RetryLaterException, InterruptedException {
-        ServerLinkOpener opener = new ServerLinkOpener(source);
+    void connect() throws RetryLaterException, InterruptedException {
         for (Map.Entry<String, Node> each : wanted().entrySet()) {
-            NodeAddress address = each.getValue().address();
-            ServerLink link = ServerLinkOpener.await(
-                    opener.open(loops, address, "lockstep-source-reader", why -> {}), address, source.timeout());
-            link.useExpiries(ExpiryTimes.of(each.getValue().version()));
-            Replies replies = new Replies(link, source.timeout());
+            ServerConnection connection = source.connect(
+                    each.getValue(), ServerAccess.READER, source.deployment().timeout());
             boolean kept = false;
             try {
-                InfoText server = Replies.info(replies.ask(CommandWords.of("INFO", "server")));
+                InfoText server = connection.ask("INFO", "server").info();
                 if (NoTouch.isSafe(server)) {
-                    replies.askOrError(CommandWords.of("CLIENT", "NO-TOUCH", "ON"));
+                    connection.askOrError("CLIENT", "NO-TOUCH", "ON");
                 }
                 String runId = server.field("run_id");
-                kept = all.add(new Primary(each.getKey(), link, replies, Objects.requireNonNullElse(runId, "")));
+                kept = all.add(new Primary(each.getKey(), connection, Objects.requireNonNullElse(runId, "")));
             } finally {
                 if (!kept) {
-                    link.close();
+                    connection.close();
                 }
             }
         }
@@ -102,13 +84,13 @@ final class SourcePrimaries implements AutoCloseable {
     /** A primary without slots counts too, since it takes writes as soon as it imports one. */
     private Map<String, Node> wanted() throws RetryLaterException {
         Map<String, Node> primaries = new LinkedHashMap<>();
-        for (Shard shard : watcher.current().shards()) {
+        for (Shard shard : source.shards()) {
             Node primary = shard.primary();
             if (primary != null && (primary.reachable() || !shard.slots().isEmpty())) {
                 primaries.put(shard.name(), primary);
             } else if (!shard.slots().isEmpty()) {
                 throw new RetryLaterException(
-                        "source shard " + shard.name() + " has no primary: " + TargetTopology.seen(shard));
+                        "source shard " + shard.name() + " has no primary: " + Shards.describe(shard));
             }
         }
         return primaries;
@@ -119,14 +101,14 @@ final class SourcePrimaries implements AutoCloseable {
     }
 
     List<NodeAddress> addresses() {
-        return all.stream().map(primary -> primary.link().node()).toList();
+        return all.stream().map(primary -> primary.connection().node()).toList();
     }
 
     /** @throws RetryLaterException if a connection is lost, or the source has other primaries now */
     void check() throws RetryLaterException {
         for (Primary primary : all) {
-            if (primary.link().isLost()) {
-                throw suspect(primary, "the connection to " + primary.replies() + " of the source was lost");
+            if (primary.connection().isLost()) {
+                throw suspect(primary, "the connection to " + primary.connection() + " of the source was lost");
             }
         }
         if (!wanted().values().stream()
@@ -138,7 +120,7 @@ final class SourcePrimaries implements AutoCloseable {
     }
 
     private RetryLaterException suspect(Primary primary, String why) {
-        watcher.suspect(primary.link().node(), why);
+        source.suspect(primary.connection().node(), why);
         return new RetryLaterException(why);
     }
 
@@ -182,7 +164,10 @@ final class SourcePrimaries implements AutoCloseable {
             Primary primary = all.get(i);
             databases.put(
                     primary,
-                    Keyspace.of(Replies.info(primary.accepted(told.get(i), KEYSPACE))).stream()
+                    Keyspace.of(primary.connection()
+                                    .accepted(told.get(i), KEYSPACE)
+                                    .info())
+                            .stream()
                             .map(Keyspace::database)
                             .toList());
         }
@@ -191,7 +176,7 @@ final class SourcePrimaries implements AutoCloseable {
 
     /** Asks each primary which slots it has. The topology is too late for that while slots move. */
     void lookAtSlots() throws RetryLaterException, InterruptedException {
-        if (!sharded) {
+        if (!source.isSharded()) {
             Arrays.fill(owners, all.get(0));
             return;
         }
@@ -199,7 +184,9 @@ final class SourcePrimaries implements AutoCloseable {
         Set<String> ids = new HashSet<>();
         for (int i = 0; i < told.size(); i++) {
             Primary primary = all.get(i);
-            SlotView view = view(primary, primary.accepted(told.get(i), NODES));
+            SlotView view = SlotView.of(
+                    primary.connection().accepted(told.get(i), NODES),
+                    primary.connection().node());
             SlotView before = views.put(primary, view);
             moves += before != null && !before.owned().equals(view.owned()) ? 1 : 0;
             ids.add(view.id());
@@ -219,14 +206,6 @@ final class SourcePrimaries implements AutoCloseable {
         }
     }
 
-    private static SlotView view(Primary primary, Reply nodes) throws RetryLaterException {
-        try {
-            return SlotView.parse(String.valueOf(Replies.text(nodes)));
-        } catch (IllegalArgumentException e) {
-            throw new RetryLaterException(primary.replies() + " does not say which slots it owns: " + e.getMessage());
-        }
-    }
-
     /** Grows whenever a slot is seen to have another owner. */
     long moves() {
         return moves;
@@ -240,7 +219,7 @@ final class SourcePrimaries implements AutoCloseable {
     /** Null while no primary claims the key's slot. */
     @Nullable
     Primary ownerOf(DatabaseKey key) {
-        return owners[sharded ? KeySlot.of(key.bytes()) : 0];
+        return owners[source.isSharded() ? KeySlot.of(key.bytes()) : 0];
     }
 
     /** Null unless a primary imports the key's slot. */
@@ -262,61 +241,61 @@ final class SourcePrimaries implements AutoCloseable {
 
     @Override
     public void close() {
-        all.forEach(primary -> primary.link().close());
+        all.forEach(primary -> primary.connection().close());
     }
 
     /** The questions for one primary. It leaves database 0 selected. */
     private final class Errand {
         private final Primary primary;
-        private final Pipeline pipeline;
+        private final List<CommandWords> commands = new ArrayList<>();
         private final List<Integer> selects = new ArrayList<>();
         private int database;
+        private @Nullable CompletableFuture<List<Reply>> sent;
         private List<Reply> replies = List.of();
 
         Errand(Primary primary) {
             this.primary = primary;
-            this.pipeline = new Pipeline(primary.link(), primary.replies());
         }
 
         /** Returns the place of the question's first reply. */
         int add(Question question) {
             select(question.database());
-            int last = 0;
-            for (CommandWords command : question.commands()) {
-                last = pipeline.add(command);
-            }
-            return last + 1 - question.commands().size();
+            commands.addAll(question.commands());
+            return commands.size() - question.commands().size();
         }
 
         private void select(int next) {
             if (next != database) {
                 database = next;
-                selects.add(pipeline.add(CommandWords.select(next)));
+                selects.add(commands.size());
+                commands.add(CommandWords.select(next));
             }
         }
 
         void send() {
             select(0);
-            pipeline.add(ROLE);
-            pipeline.send();
+            commands.add(ROLE);
+            sent = primary.connection().sendAll(commands);
         }
 
         /** A primary that has become a replica may be emptied by its new primary, so its answers do not count. */
         void await() throws RetryLaterException, InterruptedException {
-            replies = pipeline.await();
+            replies = primary.connection().awaitAll(Objects.requireNonNull(sent));
             for (int place : selects) {
-                primary.accepted(replies.get(place), CommandWords.of("SELECT"));
+                primary.connection().accepted(replies.get(place), CommandWords.of("SELECT"));
             }
-            InfoText info = Replies.info(primary.accepted(replies.get(replies.size() - 1), ROLE));
+            InfoText info = primary.connection()
+                    .accepted(replies.get(replies.size() - 1), ROLE)
+                    .info();
             String role = info.field("role");
             if (role != null && !role.equals("master")) {
-                throw suspect(primary, primary.replies() + " is not a primary of the source any more");
+                throw suspect(primary, primary.connection() + " is not a primary of the source any more");
             }
             // No feed tells of the keys that a replica loads.
             String former = Objects.requireNonNullElse(info.field("master_replid2"), NO_HISTORY);
             String seen = formerHistories.put(primary, former);
             if (seen != null && !former.equals(seen) && !former.equals(NO_HISTORY)) {
-                throw suspect(primary, primary.replies() + " of the source has been a replica meanwhile");
+                throw suspect(primary, primary.connection() + " of the source has been a replica meanwhile");
             }
         }
     }

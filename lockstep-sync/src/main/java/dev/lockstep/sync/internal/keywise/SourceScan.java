@@ -1,19 +1,14 @@
 package dev.lockstep.sync.internal.keywise;
 
-import static dev.lockstep.sync.internal.command.Resp.ascii;
-
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.keywise.SourcePrimaries.Primary;
 import dev.lockstep.sync.internal.keywise.SourcePrimaries.Question;
-import dev.lockstep.sync.internal.server.Replies;
-import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.sync.internal.server.ScanPage;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.ArrayDeque;
-import java.util.ArrayList;
-import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 
@@ -25,7 +20,7 @@ final class SourceScan {
     private final SourcePrimaries source;
     private final Selection selection;
     private final ArrayDeque<Place> left = new ArrayDeque<>();
-    private byte[] cursor = ascii("0");
+    private String cursor = ScanPage.START;
 
     /** @param databases of each primary that is to be scanned */
     SourceScan(SourcePrimaries source, Map<Primary, List<Integer>> databases, Selection selection) {
@@ -43,33 +38,18 @@ final class SourceScan {
     /** The chosen ones among about so many further keys, without a copy's own. */
     List<DatabaseKey> page(int count) throws RetryLaterException, InterruptedException {
         Place place = left.element();
-        List<byte[]> words =
-                new ArrayList<>(List.of(ascii("SCAN"), cursor, ascii("COUNT"), ascii(Integer.toString(count))));
-        byte[] match = selection.keys().match();
-        if (match != null) {
-            words.addAll(List.of(ascii("MATCH"), match));
-        }
-        CommandWords scan = CommandWords.of(words.toArray(byte[][]::new));
-        Reply told = source.ask(List.of(new Question(place.primary(), place.database(), List.of(scan))))
-                .get(0)
-                .get(0);
-        List<Reply> page = Replies.elements(place.primary().accepted(told, scan));
-        byte[] next = page.size() == 2 ? Replies.bytes(page.get(0)) : null;
-        if (next == null) {
-            throw new OperatorNeededException(place.primary().replies()
-                    + " answered SCAN without a cursor; expected a cursor and keys. Is it a Redis or Valkey server?");
-        }
-        cursor = next;
-        if (Arrays.equals(cursor, ascii("0"))) {
+        ServerConnection node = place.primary().connection();
+        CommandWords scan = ScanPage.command(cursor, count, selection.keys().match());
+        Question question = new Question(place.primary(), place.database(), List.of(scan));
+        ScanPage page =
+                ScanPage.of(node.accepted(source.ask(List.of(question)).get(0).get(0), scan), node.node());
+        cursor = page.cursor();
+        if (page.isLast()) {
             left.remove();
         }
-        List<DatabaseKey> keys = new ArrayList<>();
-        for (Reply name : Replies.elements(page.get(1))) {
-            if (name instanceof Reply.Bulk bulk) {
-                keys.add(DatabaseKey.of(place.database(), bulk.bytes()));
-            }
-        }
-        keys.removeIf(key -> !selection.copies(key));
-        return keys;
+        return page.keys().stream()
+                .map(key -> DatabaseKey.of(place.database(), key))
+                .filter(selection::copies)
+                .toList();
     }
 }

@@ -7,11 +7,10 @@ import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.keywise.SourcePrimaries.Primary;
 import dev.lockstep.sync.internal.keywise.SourcePrimaries.Question;
 import dev.lockstep.sync.internal.server.ExpiryTimes;
-import dev.lockstep.sync.internal.server.PassingErrors;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.internal.ErrorCode;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Objects;
@@ -58,7 +57,7 @@ final class ValueReader {
     /** About how many bytes each of these values has. */
     long[] sizes(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
         return askOwners(keys, key -> CommandWords.of(ascii("MEMORY"), ascii("USAGE"), key.bytes())).stream()
-                .mapToLong(size -> size instanceof Reply.Nil ? 0 : Replies.number(size, UNKNOWN_BYTES))
+                .mapToLong(size -> size instanceof Reply.Nil ? 0 : size.number(UNKNOWN_BYTES))
                 .toArray();
     }
 
@@ -66,7 +65,7 @@ final class ValueReader {
     List<DatabaseKey> doubtful(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
         List<Reply> told = askOwners(keys, key -> CommandWords.of(ascii("EXISTS"), key.bytes()));
         return IntStream.range(0, keys.size())
-                .filter(i -> Replies.number(told.get(i), 0) == 0)
+                .filter(i -> told.get(i).number(0) == 0)
                 .mapToObj(keys::get)
                 .toList();
     }
@@ -75,10 +74,10 @@ final class ValueReader {
     long lacking(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
         long lacking = 0;
         for (Reply told : askOwners(keys, key -> CommandWords.of(ascii("EXISTS"), key.bytes()))) {
-            if (told instanceof Reply.Failure failure && !failure.is("ASK") && !failure.is("MOVED")) {
+            if (told instanceof Reply.Failure failure && !failure.code().isRedirect()) {
                 throw refusal("The source answered EXISTS with: ", failure);
             }
-            lacking += Replies.number(told, 1) == 0 ? 1 : 0;
+            lacking += told.number(1) == 0 ? 1 : 0;
         }
         return lacking;
     }
@@ -141,27 +140,24 @@ final class ValueReader {
 
     /** The next attempt; null if the key has to wait. */
     private @Nullable Attempt after(Attempt attempt, Reply.Failure failure) throws RetryLaterException {
-        if (failure.is("ASK") || failure.is("MOVED") || failure.is("TRYAGAIN")) {
-            Primary importer = failure.is("ASK") && !attempt.asking() ? source.importerOf(attempt.key()) : null;
+        if (failure.isSlotMove()) {
+            Primary importer = failure.is(ErrorCode.ASK) && !attempt.asking() ? source.importerOf(attempt.key()) : null;
             return importer == null ? null : new Attempt(attempt.key(), importer, true, attempt.plain());
         }
-        if (failure.is("OOM") && !attempt.plain()) {
+        if (failure.is(ErrorCode.OOM) && !attempt.plain()) {
             return new Attempt(attempt.key(), attempt.primary(), attempt.asking(), true);
         }
-        throw refusal(attempt.primary().replies() + " answered a read of the " + attempt.key() + " with: ", failure);
+        throw refusal(attempt.primary().connection() + " answered a read of the " + attempt.key() + " with: ", failure);
     }
 
     private static RetryLaterException refusal(String what, Reply.Failure failure) {
-        if (PassingErrors.isPassing(failure)) {
-            return new RetryLaterException(what + failure.text());
-        }
-        throw new OperatorNeededException(
-                what + failure.text()
-                        + ". A source without PSYNC is copied key by key, which needs that; --dry-run lists the missing rights");
+        return failure.retryOrStop(
+                what + failure.text(),
+                ". A source without PSYNC is copied key by key, which needs that; --dry-run lists the missing rights");
     }
 
     private static Question question(Attempt attempt) {
-        ExpiryTimes expiries = attempt.primary().replies().expiries();
+        ExpiryTimes expiries = attempt.primary().connection().expiries();
         byte[] name = attempt.key().bytes();
         List<CommandWords> expiry =
                 expiries == ExpiryTimes.LEFT ? List.of(expiries.about(name), TIME) : List.of(expiries.about(name));
@@ -183,7 +179,7 @@ final class ValueReader {
 
     private static Reply.@Nullable Failure firstFailure(List<Reply> replies) {
         for (Reply reply : replies) {
-            Reply.Failure failure = reply instanceof Reply.Failure own ? own : firstFailure(Replies.elements(reply));
+            Reply.Failure failure = reply instanceof Reply.Failure own ? own : firstFailure(reply.elements());
             if (failure != null) {
                 return failure;
             }
@@ -197,17 +193,17 @@ final class ValueReader {
                 ? told.stream()
                         .filter(reply -> !(reply instanceof Reply.Status))
                         .toList()
-                : Replies.elements(told.get(told.size() - 1));
-        ExpiryTimes expiries = attempt.primary().replies().expiries();
+                : told.get(told.size() - 1).elements();
+        ExpiryTimes expiries = attempt.primary().connection().expiries();
         boolean summed = expiries == ExpiryTimes.LEFT;
         int dump = summed ? 2 : 1;
         if (reads.size() != (attempt.plain() ? 2 * dump + 1 : dump + 1)) {
-            throw new OperatorNeededException(attempt.primary().replies() + " gave " + reads.size()
+            throw new OperatorNeededException(attempt.primary().connection() + " gave " + reads.size()
                     + " answers to a read of the " + attempt.key() + ", which is not one for each command."
                     + " Is it a Redis or Valkey server?");
         }
         long expireAt = expiry(expiries, reads);
-        byte[] payload = Replies.bytes(reads.get(dump));
+        byte[] payload = reads.get(dump).bytes();
         if (attempt.plain()) {
             long afterwards = expiry(expiries, reads.subList(dump + 1, reads.size()));
             if (Math.abs(afterwards - expireAt) > (summed && expireAt >= 0 ? PLAIN_SLACK_MILLIS : 0)

@@ -1,14 +1,12 @@
 package dev.lockstep.sync.internal.keywise;
 
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.server.ServerProbe;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
-import io.netty.channel.EventLoopGroup;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -30,24 +28,23 @@ public final class WriteCounts {
     private WriteCounts() {}
 
     /**
-     * The count of each of these nodes, under its address and run id. A server that has restarted has another name.
+     * The count of each primary, under its address and run id. A server that has restarted has another name.
      *
-     * @throws OperatorNeededException if a node does not count
+     * @throws OperatorNeededException if a primary does not count
      */
-    public static Map<String, Long> of(Deployment source, EventLoopGroup loops, List<NodeAddress> nodes)
-            throws RetryLaterException, InterruptedException {
+    public static Map<String, Long> of(ServerAccess source) throws RetryLaterException, InterruptedException {
         Map<String, Long> counts = new TreeMap<>();
-        for (NodeAddress node : nodes) {
-            try (ServerProbe probe = ServerProbe.open(source, loops, node)) {
-                String process = Replies.info(probe.ask("INFO", "server")).field("run_id");
+        for (NodeAddress node : source.primaries()) {
+            try (ServerConnection probe = source.probe(node)) {
+                String process = probe.askOrError("INFO", "server").info().field("run_id");
                 counts.put(node + " (run " + process + ")", writes(probe));
             }
         }
         return counts;
     }
 
-    private static long writes(ServerProbe probe) throws RetryLaterException, InterruptedException {
-        CommandCounts counts = CommandCounts.of(probe.ask(CommandCounts.QUESTION));
+    private static long writes(ServerConnection probe) throws RetryLaterException, InterruptedException {
+        CommandCounts counts = CommandCounts.of(probe.askOrError(CommandCounts.QUESTION));
         if (!counts.areKnown()) {
             throw new OperatorNeededException(probe.node()
                     + " does not count its commands (INFO commandstats), so nothing can prove that nobody writes there."
@@ -56,10 +53,11 @@ public final class WriteCounts {
         List<String> names = new ArrayList<>(counts.calls().keySet());
         List<String> question = new ArrayList<>(List.of("COMMAND", "INFO"));
         question.addAll(names);
-        List<Reply> described = Replies.elements(probe.ask(question.toArray(String[]::new)));
+        List<Reply> described =
+                probe.askOrError(question.toArray(String[]::new)).elements();
         long writes = 0;
         for (int i = 0; i < names.size(); i++) {
-            List<Reply> facts = i < described.size() ? Replies.elements(described.get(i)) : List.of();
+            List<Reply> facts = i < described.size() ? described.get(i).elements() : List.of();
             if (facts.size() > 2 ? hasWriteFlag(facts.get(2)) : isKnownToWrite(names.get(i))) {
                 writes += counts.calls().getOrDefault(names.get(i), 0L);
             }
@@ -68,7 +66,7 @@ public final class WriteCounts {
     }
 
     private static boolean hasWriteFlag(Reply flags) {
-        return Replies.elements(flags).stream().anyMatch(flag -> "write".equals(Replies.text(flag)));
+        return flags.elements().stream().anyMatch(flag -> "write".equals(flag.string()));
     }
 
     /** For a command that is renamed, or a server that does not describe its commands. */

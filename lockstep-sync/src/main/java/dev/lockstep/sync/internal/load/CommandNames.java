@@ -4,8 +4,8 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.ReplicatedCommand;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.HashMap;
 import java.util.List;
@@ -20,10 +20,10 @@ final class CommandNames {
     private static final Set<ReplicatedCommand> FRAME =
             Set.of(ReplicatedCommand.MULTI, ReplicatedCommand.EXEC, ReplicatedCommand.SELECT);
 
-    private final Replies target;
+    private final ServerConnection target;
     private final Map<String, String> trueNames = new HashMap<>();
 
-    CommandNames(Replies target) {
+    CommandNames(ServerConnection target) {
         this.target = target;
     }
 
@@ -57,10 +57,11 @@ final class CommandNames {
     private String trueName(CommandWords words) throws RetryLaterException, InterruptedException {
         String called = trueNames.get(words.name());
         if (called == null) {
-            List<Reply> told = Replies.elements(
-                    target.askOrError(CommandWords.of(ascii("COMMAND"), ascii("INFO"), words.bytes(0))));
-            List<Reply> facts = told.isEmpty() ? List.of() : Replies.elements(told.get(0));
-            called = facts.isEmpty() ? words.name() : String.valueOf(Replies.text(facts.get(0)));
+            List<Reply> told = target.askOrError(CommandWords.of(ascii("COMMAND"), ascii("INFO"), words.bytes(0)))
+                    .elements();
+            List<Reply> facts = told.isEmpty() ? List.of() : told.get(0).elements();
+            called =
+                    facts.isEmpty() ? words.name() : String.valueOf(facts.get(0).string());
             trueNames.put(words.name(), called);
         }
         return called;

@@ -12,8 +12,8 @@ import dev.lockstep.sync.internal.outlet.Sweep;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.rdb.ProvisionalTimes;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -135,13 +135,13 @@ final class Expiries {
     }
 
     /** Looks at every hash, since commands may have renamed or copied those that got a grace. */
-    private void settleFields(Replies node, TargetNode primary, int database, List<byte[]> page)
+    private void settleFields(ServerConnection node, TargetNode primary, int database, List<byte[]> page)
             throws RetryLaterException, InterruptedException {
         List<Reply> types = ask(
                 node,
                 page.stream().map(key -> CommandWords.of(ascii("TYPE"), key)).toList());
         List<Page> pages = IntStream.range(0, page.size())
-                .filter(i -> "hash".equals(Replies.text(types.get(i))))
+                .filter(i -> "hash".equals(types.get(i).string()))
                 .mapToObj(i -> new Page(page.get(i), "0"))
                 .toList();
         while (!pages.isEmpty()) {
@@ -153,7 +153,7 @@ final class Expiries {
     private record Page(byte[] key, String cursor) {}
 
     /** Returns the pages that follow. */
-    private List<Page> settlePages(Replies node, int database, List<Page> pages)
+    private List<Page> settlePages(ServerConnection node, int database, List<Page> pages)
             throws RetryLaterException, InterruptedException {
         List<Reply> scanned = ask(
                 node,
@@ -164,15 +164,15 @@ final class Expiries {
         List<Page> next = new ArrayList<>();
         List<CommandWords> questions = new ArrayList<>();
         for (int i = 0; i < pages.size(); i++) {
-            List<Reply> page = Replies.elements(scanned.get(i));
-            String cursor = String.valueOf(Replies.text(page.get(0)));
+            List<Reply> page = scanned.get(i).elements();
+            String cursor = String.valueOf(page.get(0).string());
             if (!cursor.equals("0")) {
                 next.add(new Page(pages.get(i).key, cursor));
             }
-            List<Reply> names = Replies.elements(page.get(1));
+            List<Reply> names = page.get(1).elements();
             List<byte[]> words = new ArrayList<>(
                     List.of(ascii("HPEXPIRETIME"), pages.get(i).key, ascii("FIELDS"), ascii("" + names.size())));
-            names.forEach(field -> words.add(Objects.requireNonNull(Replies.bytes(field))));
+            names.forEach(field -> words.add(Objects.requireNonNull(field.bytes())));
             if (!names.isEmpty()) {
                 questions.add(CommandWords.of(words.toArray(byte[][]::new)));
             }
@@ -180,7 +180,7 @@ final class Expiries {
         List<Reply> answers = ask(node, questions);
         List<CommandWords> changes = new ArrayList<>();
         for (int i = 0; i < questions.size(); i++) {
-            List<Reply> times = Replies.elements(answers.get(i));
+            List<Reply> times = answers.get(i).elements();
             for (int field = 0; field < times.size(); field++) {
                 byte[] key = questions.get(i).bytes(1);
                 byte[] name = questions.get(i).bytes(4 + field);
@@ -190,7 +190,8 @@ final class Expiries {
                         .put(name)
                         .array();
                 // Keys have the databases from 0 up, so no field is taken for a key.
-                long time = settledTime(fields, -1 - database, both, Replies.number(times.get(field), -1));
+                long time = settledTime(
+                        fields, -1 - database, both, times.get(field).number(-1));
                 if (time >= 0) {
                     changes.add(CommandWords.of(
                             ascii("HPEXPIREAT"), key, ascii(Long.toString(time)), ascii("FIELDS"), ascii("1"), name));
@@ -201,7 +202,7 @@ final class Expiries {
         return next;
     }
 
-    private static List<Reply> ask(Replies node, List<CommandWords> commands)
+    private static List<Reply> ask(ServerConnection node, List<CommandWords> commands)
             throws RetryLaterException, InterruptedException {
         List<CompletableFuture<Reply>> sent = commands.stream().map(node::send).toList();
         List<Reply> replies = new ArrayList<>();

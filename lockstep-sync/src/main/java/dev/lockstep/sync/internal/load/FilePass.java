@@ -54,7 +54,7 @@ final class FilePass {
         this.target = target;
         this.expiries = expiries;
         this.pulse = pulse;
-        this.names = new CommandNames(target.primaries().records().replies());
+        this.names = new CommandNames(target.primaries().records().connection());
     }
 
     /**

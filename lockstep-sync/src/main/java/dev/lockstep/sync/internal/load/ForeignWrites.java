@@ -13,11 +13,11 @@ import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.KeyText;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
-import dev.lockstep.sync.internal.server.PassingErrors;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.internal.ErrorCode;
 import dev.lockstep.topology.internal.KeySlot;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
@@ -29,7 +29,6 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.stream.Collectors;
 import java.util.stream.IntStream;
 import org.jspecify.annotations.Nullable;
@@ -133,10 +132,9 @@ final class ForeignWrites {
         }
         byte[][] question = new byte[words.count() + 2][];
         Arrays.setAll(question, i -> i < 2 ? ascii(i == 0 ? "COMMAND" : "GETKEYS") : words.bytes(i - 2));
-        List<byte[]> keys =
-                Replies.elements(primaries.records().replies().askOrError(CommandWords.of(question))).stream()
-                        .map(key -> Objects.requireNonNull(Replies.bytes(key)))
-                        .toList();
+        List<byte[]> keys = primaries.records().connection().askOrError(CommandWords.of(question)).elements().stream()
+                .map(key -> Objects.requireNonNull(key.bytes()))
+                .toList();
         if (keys.isEmpty()) {
             byte[] name = words.bytes(0);
             throw new OperatorNeededException("the target does not know '" + KeyText.brief(name, 0, name.length)
@@ -190,11 +188,11 @@ final class ForeignWrites {
             rehearsal.command(slot, selection.databaseAtTarget(database), words);
         } else {
             commands.end();
-            Replies node = primaries.of(slot).replies();
+            ServerConnection node = primaries.of(slot).connection();
             node.enter(selection.databaseAtTarget(database));
             if (node.askOrError(words) instanceof Reply.Failure failure) {
-                if (PassingErrors.isPassing(failure) || failure.is("NOPERM")) {
-                    node.await(CompletableFuture.completedFuture(failure), words);
+                if (failure.isPassing() || failure.is(ErrorCode.NOPERM)) {
+                    node.accepted(failure, words);
                 }
                 context.leftOut().accept("A script failed at the target: " + failure.text());
             }

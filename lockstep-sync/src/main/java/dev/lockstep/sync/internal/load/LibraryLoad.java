@@ -7,18 +7,17 @@ import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.rdb.LibraryPayload;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
-import dev.lockstep.sync.internal.server.PassingErrors;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.internal.ErrorCode;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
-import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /** Decides which function libraries a target gets, tries that, and then changes them in one step. Confined to one thread. */
@@ -127,16 +126,16 @@ final class LibraryLoad {
     private static @Nullable Map<String, byte[]> librariesOf(TargetNodes primaries)
             throws RetryLaterException, InterruptedException {
         Map<String, byte[]> codes = new LinkedHashMap<>();
-        for (Replies node : primaries.replies()) {
-            Reply libraries = node.askOrError(CommandWords.of("FUNCTION", "LIST", "WITHCODE"));
-            if (libraries instanceof Reply.Failure failure && failure.is("NOPERM")) {
+        for (ServerConnection node : primaries.connections()) {
+            Reply libraries = node.askOrError("FUNCTION", "LIST", "WITHCODE");
+            if (libraries instanceof Reply.Failure failure && failure.is(ErrorCode.NOPERM)) {
                 return null;
             }
-            for (Reply library : Replies.elements(libraries)) {
-                List<Reply> facts = Replies.elements(library);
+            for (Reply library : libraries.elements()) {
+                List<Reply> facts = library.elements();
                 for (int i = 0; i + 1 < facts.size(); i += 2) {
-                    if ("library_code".equals(Replies.text(facts.get(i)))) {
-                        byte[] code = Objects.requireNonNull(Replies.bytes(facts.get(i + 1)));
+                    if ("library_code".equals(facts.get(i).string())) {
+                        byte[] code = Objects.requireNonNull(facts.get(i + 1).bytes());
                         codes.put(FileLibraries.name(code), code);
                     }
                 }
@@ -152,10 +151,10 @@ final class LibraryLoad {
         all.putAll(added);
         List<byte[]> codes = new ArrayList<>(all.values());
         codes.add(NO_LIBRARY);
-        for (Replies node : primaries.replies()) {
+        for (ServerConnection node : primaries.connections()) {
             if (node.askOrError(restore(codes, "APPEND")) instanceof Reply.Failure failure
                     && !failure.text().contains(OF_NO_LIBRARY)) {
-                if (!PassingErrors.isPassing(failure)) {
+                if (!failure.isPassing()) {
                     return node + " answered: " + TargetRights.withoutArguments(failure);
                 }
                 warn("The function libraries could not be tried: " + node + " answered: " + failure.text());
@@ -168,7 +167,7 @@ final class LibraryLoad {
         if (policy == null) {
             return;
         }
-        for (Replies node : primaries.replies()) {
+        for (ServerConnection node : primaries.connections()) {
             if (!policy.equals("APPEND")) {
                 node.ask(restore(wanted.values(), policy));
                 continue;
@@ -178,7 +177,7 @@ final class LibraryLoad {
                 CommandWords restore = restore(List.of(code), policy);
                 Reply told = node.askOrError(restore);
                 if (!(told instanceof Reply.Failure failure && failure.text().contains("already exists"))) {
-                    node.await(CompletableFuture.completedFuture(told), restore);
+                    node.accepted(told, restore);
                 }
             }
         }

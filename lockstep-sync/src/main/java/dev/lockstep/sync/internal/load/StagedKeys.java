@@ -10,13 +10,10 @@ import dev.lockstep.sync.internal.key.Staging;
 import dev.lockstep.sync.internal.outlet.KeyWalk;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
-import dev.lockstep.sync.internal.server.Pipeline;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.concurrent.CompletableFuture;
 import java.util.function.Predicate;
 
 /** Renames, moves and removes the keys that a load has built under private names. Confined to one thread. */
@@ -123,16 +120,14 @@ final class StagedKeys {
 
     private static long send(TargetNode primary, List<CommandWords> commands)
             throws RetryLaterException, InterruptedException {
-        Pipeline pipeline = new Pipeline(primary.link(), primary.replies());
-        commands.forEach(pipeline::add);
-        List<Reply> replies = pipeline.await();
+        List<Reply> replies = primary.connection().askAll(commands);
         long unlinked = 0;
         for (int i = 0; i < commands.size(); i++) {
             if (replies.get(i) instanceof Reply.Failure failure
                     && !failure.text().endsWith("no such key")) {
-                primary.replies().await(CompletableFuture.completedFuture(failure), commands.get(i));
+                primary.connection().accepted(failure, commands.get(i));
             }
-            unlinked += commands.get(i).is(0, "UNLINK") ? Replies.number(replies.get(i), 0) : 0;
+            unlinked += commands.get(i).is(0, "UNLINK") ? replies.get(i).number(0) : 0;
         }
         return unlinked;
     }

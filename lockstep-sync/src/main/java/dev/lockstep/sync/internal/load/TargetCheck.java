@@ -15,7 +15,7 @@ import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.rdb.Conversion;
 import dev.lockstep.sync.internal.rdb.ProvisionalTimes;
 import dev.lockstep.sync.internal.server.ExpiryTimes;
-import dev.lockstep.sync.internal.server.Replies;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.io.IOException;
@@ -128,7 +128,7 @@ final class TargetCheck implements Rehearsal {
     }
 
     private void readsTimes() throws RetryLaterException, InterruptedException {
-        Replies node = primaries.records().replies();
+        ServerConnection node = primaries.records().connection();
         onKeys(node.expiries().about(new byte[0]).name());
         if (node.expiries() == ExpiryTimes.LEFT) {
             rights.need("TIME");

@@ -1,14 +1,11 @@
 package dev.lockstep.sync.internal.load;
 
 import dev.lockstep.sync.internal.apply.LargeValues;
-import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.file.SoundData;
 import dev.lockstep.sync.internal.key.Staging;
 import dev.lockstep.sync.internal.outlet.CopyContext;
-import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
-import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.KeySlot;
@@ -27,7 +24,6 @@ public final class TargetLoad {
 
     /* The check is a rehearsal: the same code reads the same files and takes the same decisions, and only sends nothing. */
 
-    private static final CommandWords INFO = CommandWords.of("INFO");
     private static final long LOOK_MILLIS = 50;
     private static final Duration FREEING = Duration.ofMinutes(1);
 
@@ -65,7 +61,7 @@ public final class TargetLoad {
      * @throws OperatorNeededException if the target cannot take something, or two servers hold the same key
      */
     public void check(TargetNodes primaries, Pulse pulse) throws RetryLaterException, InterruptedException {
-        CommandNames names = new CommandNames(primaries.records().replies());
+        CommandNames names = new CommandNames(primaries.records().connection());
         BitSet shared = select(names, pulse);
         staging = new Staging(primaries.isSharded(), choices.present() == LoadChoices.Present.KEPT, shared, false);
         if (staging.all()) {
@@ -189,7 +185,7 @@ public final class TargetLoad {
         long since = context.now();
         while (choices.present() != LoadChoices.Present.KEPT
                 && context.now() - since < FREEING.toNanos()
-                && facts(primaries).stream()
+                && primaries.facts().stream()
                         .anyMatch(server ->
                                 server.number("maxmemory") > 0 && server.number("lazyfree_pending_objects") > 0)) {
             pulse.advance(0);
@@ -213,24 +209,16 @@ public final class TargetLoad {
     }
 
     private static long evicted(TargetNodes primaries) throws RetryLaterException, InterruptedException {
-        return facts(primaries).stream()
+        return primaries.facts().stream()
                 .mapToLong(server -> server.number("evicted_keys"))
                 .sum();
     }
 
     /** How many keys the target has in all its databases. */
     public static long keys(TargetNodes primaries) throws RetryLaterException, InterruptedException {
-        return facts(primaries).stream()
+        return primaries.facts().stream()
                 .flatMap(server -> server.keys().values().stream())
                 .mapToLong(Long::longValue)
                 .sum();
-    }
-
-    private static List<ServerFacts> facts(TargetNodes primaries) throws RetryLaterException, InterruptedException {
-        List<ServerFacts> facts = new ArrayList<>();
-        for (TargetNode primary : primaries.all()) {
-            facts.add(ServerFacts.of(primary.node(), primary.replies().ask(INFO), Map.of()));
-        }
-        return facts;
     }
 }

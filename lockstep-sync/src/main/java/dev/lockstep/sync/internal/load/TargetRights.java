@@ -6,8 +6,6 @@ import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
-import dev.lockstep.sync.internal.server.Pipeline;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
@@ -96,15 +94,15 @@ final class TargetRights {
         Node(TargetNode primary) throws RetryLaterException, InterruptedException {
             this.primary = primary;
             try (TargetNode aside = context.connectAside(primary)) {
-                Reply told = aside.replies().askOrError(MULTI);
+                Reply told = aside.connection().askOrError(MULTI);
                 if (!(told instanceof Reply.Failure)) {
-                    told = aside.replies().askOrError(CommandWords.of("EXEC"));
+                    told = aside.connection().askOrError("EXEC");
                 }
                 noTransactions = told instanceof Reply.Failure failure ? withoutArguments(failure) : null;
             }
             user = noTransactions == null
                     ? null
-                    : Replies.text(primary.replies().askOrError(CommandWords.of("ACL", "WHOAMI")));
+                    : primary.connection().askOrError("ACL", "WHOAMI").string();
             hasAllKeys =
                     refusals(List.of(CommandWords.of("INCR", "\u0001"), CommandWords.of("INCR", "~any key~"))).stream()
                             .allMatch(Objects::isNull);
@@ -174,7 +172,7 @@ final class TargetRights {
                         ? ""
                         : replies.get(i) instanceof Reply.Failure failure
                                 ? withoutArguments(failure)
-                                : String.valueOf(Replies.text(replies.get(i)));
+                                : String.valueOf(replies.get(i).string());
                 refusals.add(REFUSAL.matcher(text).find() ? text : null);
             }
             return refusals;
@@ -183,20 +181,28 @@ final class TargetRights {
         private List<Reply> queued(List<CommandWords> commands) throws RetryLaterException, InterruptedException {
             try (TargetNode aside = context.connectAside(primary)) {
                 // Nothing is sent to a proxy that would run it at once.
-                boolean queues = aside.replies().askOrError(MULTI) instanceof Reply.Status
-                        && "QUEUED".equals(Replies.text(aside.replies().askOrError(CommandWords.of("INFO", "server"))));
-                return queues ? ask(aside, commands) : List.of();
+                boolean queues = aside.connection().askOrError(MULTI) instanceof Reply.Status
+                        && "QUEUED"
+                                .equals(aside.connection()
+                                        .askOrError("INFO", "server")
+                                        .string());
+                return queues ? aside.connection().askAll(commands) : List.of();
             }
         }
 
         private List<Reply> dryRuns(List<CommandWords> commands) throws RetryLaterException, InterruptedException {
-            if (user == null || !"OK".equals(Replies.text(primary.replies().askOrError(dryRun(user, PING))))) {
+            if (user == null
+                    || !"OK"
+                            .equals(primary.connection()
+                                    .askOrError(dryRun(user, PING))
+                                    .string())) {
                 return List.of();
             }
             String name = user;
-            return ask(
-                    primary,
-                    commands.stream().map(command -> dryRun(name, command)).toList());
+            return primary.connection()
+                    .askAll(commands.stream()
+                            .map(command -> dryRun(name, command))
+                            .toList());
         }
     }
 
@@ -205,12 +211,5 @@ final class TargetRights {
                 new ArrayList<>(List.of(ascii("ACL"), ascii("DRYRUN"), user.getBytes(StandardCharsets.UTF_8)));
         IntStream.range(0, command.count()).mapToObj(command::bytes).forEach(words::add);
         return CommandWords.of(words.toArray(byte[][]::new));
-    }
-
-    private static List<Reply> ask(TargetNode node, List<CommandWords> commands)
-            throws RetryLaterException, InterruptedException {
-        Pipeline pipeline = new Pipeline(node.link(), node.replies());
-        commands.forEach(pipeline::add);
-        return pipeline.await();
     }
 }

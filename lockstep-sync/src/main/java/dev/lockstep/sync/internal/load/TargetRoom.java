@@ -10,12 +10,12 @@ import dev.lockstep.sync.internal.outlet.KeyWalk;
 import dev.lockstep.sync.internal.outlet.TargetNode;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
 import dev.lockstep.sync.internal.rdb.Conversion;
-import dev.lockstep.sync.internal.server.Pipeline;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.internal.ServerVersion;
 import java.io.IOException;
 import java.util.HashMap;
 import java.util.List;
@@ -45,8 +45,8 @@ final class TargetRoom {
         this.context = context;
         this.choices = choices;
         for (TargetNode primary : primaries.all()) {
-            Replies node = primary.replies();
-            ServerFacts facts = ServerFacts.of(primary.node(), node.ask(CommandWords.of("INFO")), Map.of());
+            ServerConnection node = primary.connection();
+            ServerFacts facts = ServerFacts.of(primary.node(), node.ask("INFO"), Map.of());
             boolean evicts = choices.allowsEviction() && facts.mayEvict();
             if (facts.text("maxmemory").isEmpty()) {
                 context.leftOut()
@@ -64,19 +64,19 @@ final class TargetRoom {
                         setting(node, "list-compress-depth", 1, 0) > 0,
                         facts.text("valkey_version").isEmpty()
                                 && facts.number("arch_bits") == Long.SIZE
-                                && ServerFacts.line(facts.info(), "redis_version") < 802);
+                                && !ServerVersion.asRedis(facts.info()).atLeast(8, 2));
                 limited.put(primary, new Node(facts, need, evicts));
             }
         }
     }
 
     /** The largest of the settings that match, and no less than {@code atLeast}. */
-    static long setting(Replies node, String pattern, long ifHidden, long atLeast)
+    static long setting(ServerConnection node, String pattern, long ifHidden, long atLeast)
             throws RetryLaterException, InterruptedException {
-        List<Reply> told = Replies.elements(node.askOrError(CommandWords.of("CONFIG", "GET", pattern)));
+        List<Reply> told = node.askOrError("CONFIG", "GET", pattern).elements();
         long largest = told.isEmpty() ? ifHidden : atLeast;
         for (int i = 1; i < told.size(); i += 2) {
-            String number = String.valueOf(Replies.text(told.get(i)));
+            String number = String.valueOf(told.get(i).string());
             largest = Math.max(largest, number.matches("\\d{1,18}") ? Long.parseLong(number) : ifHidden);
         }
         return largest;
@@ -168,13 +168,14 @@ final class TargetRoom {
             KeyWalk walk = new KeyWalk(primaries, selected, KeyWalk.Wanted.ALL, (node, primary, database, keys) -> {
                 Node its = limited.get(primary);
                 if (its != null && !keys.isEmpty()) {
-                    Pipeline sizes = new Pipeline(primary.link(), node);
-                    keys.forEach(key -> sizes.add(CommandWords.of(ascii("MEMORY"), ascii("USAGE"), key)));
+                    List<CommandWords> sizes = keys.stream()
+                            .map(key -> CommandWords.of(ascii("MEMORY"), ascii("USAGE"), key))
+                            .toList();
                     long all = its.facts.number("used_memory");
-                    for (Reply size : sizes.await()) {
+                    for (Reply size : node.askAll(sizes)) {
                         freed.merge(
                                 primary,
-                                size instanceof Reply.Failure ? all : Replies.number(size, 0),
+                                size instanceof Reply.Failure ? all : size.number(0),
                                 (a, b) -> Math.min(all, a + b));
                     }
                 }

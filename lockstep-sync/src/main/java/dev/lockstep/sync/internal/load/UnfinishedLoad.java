@@ -1,10 +1,8 @@
 package dev.lockstep.sync.internal.load;
 
-import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.outlet.CopyContext;
 import dev.lockstep.sync.internal.outlet.TargetNodes;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.time.Instant;
@@ -20,7 +18,7 @@ public final class UnfinishedLoad {
     public UnfinishedLoad(TargetNodes primaries, CopyContext context) throws RetryLaterException, InterruptedException {
         this.context = context;
         this.key = primaries.own().unfinishedLoad();
-        this.earlier = Replies.text(primaries.records().replies().askOrError(CommandWords.of("GET", key)));
+        this.earlier = primaries.records().connection().askOrError("GET", key).string();
     }
 
     public boolean wasThere() {
@@ -52,14 +50,14 @@ public final class UnfinishedLoad {
     public void begin(TargetNodes primaries) throws RetryLaterException, InterruptedException {
         if (covers()) {
             Instant now = Instant.ofEpochMilli(context.wallClock().getAsLong());
-            primaries.records().replies().ask(CommandWords.of("SET", key, now + " of " + context.selection()));
+            primaries.records().connection().ask("SET", key, now + " of " + context.selection());
         }
     }
 
     /** Call this after such a load. */
     public void end(TargetNodes primaries) throws RetryLaterException, InterruptedException {
         if (covers()) {
-            primaries.records().replies().ask(CommandWords.of("DEL", key));
+            primaries.records().connection().ask("DEL", key);
         }
     }
 

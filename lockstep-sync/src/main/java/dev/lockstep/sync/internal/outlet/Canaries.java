@@ -1,8 +1,8 @@
 package dev.lockstep.sync.internal.outlet;
 
 import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.DivergenceException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.KeySlot;
@@ -67,7 +67,7 @@ public final class Canaries {
         judge(replies);
         ShardRecord earliest = record;
         for (Reply told : await(besides)) {
-            String text = Replies.text(told);
+            String text = told.string();
             if (text == null) {
                 throw new DivergenceException(LOST);
             }
@@ -93,13 +93,13 @@ public final class Canaries {
             List<String> words =
                     new ArrayList<>(List.of(command, primaries.own().checkpoints(slot)));
             words.addAll(List.of(arguments));
-            replies.add(primaries.of(slot).replies().send(CommandWords.of(words.toArray(String[]::new))));
+            replies.add(primaries.of(slot).connection().send(CommandWords.of(words.toArray(String[]::new))));
         }
         return replies;
     }
 
     private List<Reply> await(List<CompletableFuture<Reply>> replies) throws RetryLaterException, InterruptedException {
-        Replies any = primaries.records().replies();
+        ServerConnection any = primaries.records().connection();
         List<Reply> told = new ArrayList<>();
         for (CompletableFuture<Reply> reply : replies) {
             told.add(any.await(reply, CommandWords.of("HGET")));
@@ -113,7 +113,7 @@ public final class Canaries {
             if (reply.isCompletedExceptionally() || reply.join() instanceof Reply.Failure) {
                 continue;
             }
-            byte[] seen = Replies.bytes(reply.join());
+            byte[] seen = reply.join().bytes();
             if (seen == null || !value.equals(new String(seen, StandardCharsets.US_ASCII))) {
                 throw new DivergenceException(LOST);
             }

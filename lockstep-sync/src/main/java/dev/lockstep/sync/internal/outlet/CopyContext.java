@@ -9,16 +9,11 @@ import dev.lockstep.sync.internal.key.SipHash;
 import dev.lockstep.sync.internal.rdb.Loss;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.sync.internal.server.ExpiryTimes;
-import dev.lockstep.sync.internal.server.ServerLink;
-import dev.lockstep.sync.internal.server.ServerLinkOpener;
+import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
-import dev.lockstep.topology.TopologyWatcher;
-import io.netty.channel.EventLoopGroup;
 import java.time.Duration;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 import java.util.function.LongSupplier;
@@ -28,9 +23,7 @@ public final class CopyContext {
 
     private static final long UNANSWERED_BYTES = 4 << 20;
 
-    private final TargetTopology target;
-    private final ServerLinkOpener opener;
-    private final EventLoopGroup loops;
+    private final ServerAccess target;
     private final Ownership ownership;
     private final Duration patience;
     private final LongSupplier clock;
@@ -64,17 +57,9 @@ public final class CopyContext {
      * @param wallClock milliseconds since 1970
      */
     public CopyContext(
-            Deployment target,
-            TopologyWatcher watcher,
-            EventLoopGroup loops,
-            Ownership ownership,
-            LongSupplier clock,
-            LongSupplier wallClock,
-            Options options) {
-        this.target = new TargetTopology(target, watcher);
-        this.opener = new ServerLinkOpener(target);
-        this.patience = target.timeout();
-        this.loops = loops;
+            ServerAccess target, Ownership ownership, LongSupplier clock, LongSupplier wallClock, Options options) {
+        this.target = target;
+        this.patience = target.deployment().timeout();
         this.ownership = ownership;
         this.clock = clock;
         this.wallClock = wallClock;
@@ -92,7 +77,7 @@ public final class CopyContext {
 
     /** Connects to the node that keeps the target's records, before anybody owns it. */
     TargetNode connectToRecords() throws RetryLaterException, InterruptedException {
-        return TargetNodes.open(target.owners().get(0), this);
+        return TargetNodes.open(new TargetTopology(target).owners().get(0), this);
     }
 
     /** A further connection to a node, for questions that spoil it. */
@@ -102,10 +87,6 @@ public final class CopyContext {
 
     TargetNode unconnected(NodeAddress node) {
         return new TargetNode(node, UNANSWERED_BYTES, clock, patience, options.throttle());
-    }
-
-    CompletableFuture<ServerLink> open(TargetNode primary, String name) {
-        return opener.open(loops, primary.node(), name, primary);
     }
 
     public TargetShape shape() {
@@ -192,7 +173,7 @@ public final class CopyContext {
         return options.leftOut();
     }
 
-    TargetTopology target() {
+    public ServerAccess target() {
         return target;
     }
 

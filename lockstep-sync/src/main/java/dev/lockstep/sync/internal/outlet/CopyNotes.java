@@ -1,7 +1,6 @@
 package dev.lockstep.sync.internal.outlet;
 
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.server.Replies;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import org.jspecify.annotations.Nullable;
 
@@ -26,7 +25,7 @@ public final class CopyNotes {
         }
     }
 
-    private final Replies records;
+    private final ServerConnection records;
     private final String key;
     private final int lane;
 
@@ -43,15 +42,15 @@ public final class CopyNotes {
     }
 
     public @Nullable String read(Note note) throws RetryLaterException, InterruptedException {
-        return Replies.text(records.ask(CommandWords.of("HGET", key, field(note))));
+        return records.ask("HGET", key, field(note)).string();
     }
 
     public void write(Note note, String text) throws RetryLaterException, InterruptedException {
-        records.ask(CommandWords.of("HSET", key, field(note), text));
+        records.ask("HSET", key, field(note), text);
     }
 
     public void remove(Note note) throws RetryLaterException, InterruptedException {
-        records.ask(CommandWords.of("HDEL", key, field(note)));
+        records.ask("HDEL", key, field(note));
     }
 
     private String field(Note note) {

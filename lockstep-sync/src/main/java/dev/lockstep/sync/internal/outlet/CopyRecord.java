@@ -1,11 +1,11 @@
 package dev.lockstep.sync.internal.outlet;
 
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
 import java.util.Set;
 import org.jspecify.annotations.Nullable;
 
@@ -57,10 +57,9 @@ public record CopyRecord(
         DeploymentIdentity source = null;
         int format = 1;
         boolean begun = false;
-        List<Reply> words = Replies.elements(told);
-        for (int i = 0; i + 1 < words.size(); i += 2) {
-            String field = String.valueOf(Replies.text(words.get(i)));
-            String value = String.valueOf(Replies.text(words.get(i + 1)));
+        for (Map.Entry<String, Reply> stored : told.fields().entrySet()) {
+            String field = stored.getKey();
+            String value = String.valueOf(stored.getValue().string());
             try {
                 switch (field) {
                     case SELECTION -> selection = value;

@@ -4,8 +4,8 @@ import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Overlap;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.Collections;
@@ -48,16 +48,14 @@ public final class CopyRegister {
 
         /** Reads the records of a copy without a name, and its lease if that was asked for. */
         public static Listed of(Reply records, @Nullable Reply lease) {
-            List<Reply> words = Replies.elements(records);
+            Map<String, Reply> fields = records.fields();
             Map<String, String> entries = new TreeMap<>();
-            for (int i = 0; i + 1 < words.size(); i += 2) {
-                String field = String.valueOf(Replies.text(words.get(i)));
+            fields.forEach((field, value) -> {
                 if (field.startsWith(FIELD)) {
-                    entries.put(field.substring(FIELD.length()), String.valueOf(Replies.text(words.get(i + 1))));
+                    entries.put(field.substring(FIELD.length()), String.valueOf(value.string()));
                 }
-            }
-            return new Listed(
-                    entries, words.size() > 2 * entries.size() || (lease != null && Replies.bytes(lease) != null));
+            });
+            return new Listed(entries, fields.size() > entries.size() || (lease != null && lease.bytes() != null));
         }
 
         /** The names of the copies beside this one. */
@@ -128,7 +126,7 @@ public final class CopyRegister {
      * @param node the owner of slot 0
      * @throws OperatorNeededException if another copy is in the way
      */
-    public void join(Replies node) throws RetryLaterException, InterruptedException {
+    public void join(ServerConnection node) throws RetryLaterException, InterruptedException {
         Listed listed = read(node);
         if (!own().isNamed()) {
             check(listed);
@@ -139,7 +137,7 @@ public final class CopyRegister {
             if (attempt == ATTEMPTS) {
                 throw new RetryLaterException("other processes kept changing the target's list of copies");
             }
-            node.ask(CommandWords.of("WATCH", KEY, OwnKeys.UNNAMED.owner()));
+            node.ask("WATCH", KEY, OwnKeys.UNNAMED.owner());
             check(read(node));
             node.together(CommandWords.of("HSET", KEY, FIELD + own().name(), entry));
             listed = read(node);
@@ -156,15 +154,14 @@ public final class CopyRegister {
     }
 
     /** A copy that was dropped from the list must not resume: another may have had its keys since. Call it with the lease. */
-    void forgetIfDropped(Replies node) throws RetryLaterException, InterruptedException {
+    void forgetIfDropped(ServerConnection node) throws RetryLaterException, InterruptedException {
         if (own().isNamed() && read(node).lacks(own())) {
-            node.ask(CommandWords.of("DEL", own().records(), own().checkpoints(0)));
+            node.ask("DEL", own().records(), own().checkpoints(0));
         }
     }
 
-    static Listed read(Replies node) throws RetryLaterException, InterruptedException {
-        return Listed.of(
-                node.ask(CommandWords.of("HGETALL", KEY)), node.ask(CommandWords.of("GET", OwnKeys.UNNAMED.owner())));
+    static Listed read(ServerConnection node) throws RetryLaterException, InterruptedException {
+        return Listed.of(node.ask("HGETALL", KEY), node.ask("GET", OwnKeys.UNNAMED.owner()));
     }
 
     /**
@@ -172,21 +169,21 @@ public final class CopyRegister {
      *
      * @param leaseWasGone whether a named copy may have begun beside one without a name
      */
-    void confirm(Replies node, boolean leaseWasGone) throws RetryLaterException, InterruptedException {
+    void confirm(ServerConnection node, boolean leaseWasGone) throws RetryLaterException, InterruptedException {
         if (own().isNamed() ? joined : leaseWasGone) {
             join(node);
         }
     }
 
     /** Whether a server has the entry of a copy that was last seen beside this one. */
-    boolean findsSibling(Replies node) throws RetryLaterException, InterruptedException {
+    boolean findsSibling(ServerConnection node) throws RetryLaterException, InterruptedException {
         return !Collections.disjoint(siblings, read(node).entries().keySet());
     }
 
-    public void leave(Replies node) throws RetryLaterException, InterruptedException {
+    public void leave(ServerConnection node) throws RetryLaterException, InterruptedException {
         joined = false;
         if (own().isNamed()) {
-            node.ask(CommandWords.of("HDEL", KEY, FIELD + own().name()));
+            node.ask("HDEL", KEY, FIELD + own().name());
         }
     }
 }

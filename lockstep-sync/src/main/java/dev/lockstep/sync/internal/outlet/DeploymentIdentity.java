@@ -1,8 +1,9 @@
 package dev.lockstep.sync.internal.outlet;
 
+import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.Node;
-import dev.lockstep.topology.Topology;
+import dev.lockstep.topology.internal.NodeLine;
 import java.net.URLDecoder;
 import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
@@ -26,11 +27,11 @@ public record DeploymentIdentity(Deployment.Mode mode, String name, Set<String> 
     }
 
     /** @param clusterNodes what a node of a Redis Cluster answers to {@code CLUSTER NODES}; else empty */
-    public static DeploymentIdentity of(Deployment deployment, Topology topology, String clusterNodes) {
-        boolean isCluster = deployment.mode() == Deployment.Mode.CLUSTER;
-        Stream<String> servers = isCluster
-                ? clusterNodes.lines().map(line -> line.split(" ", 2)[0])
-                : topology.shards().stream()
+    public static DeploymentIdentity of(ServerAccess access, String clusterNodes) {
+        Deployment deployment = access.deployment();
+        Stream<String> servers = access.isSharded()
+                ? NodeLine.parseAll(clusterNodes).stream().map(NodeLine::id)
+                : access.shards().stream()
                         .flatMap(shard -> shard.nodes())
                         .map(Node::address)
                         .map(String::valueOf);

@@ -1,6 +1,6 @@
 package dev.lockstep.sync.internal.outlet;
 
-import io.netty.channel.EventLoopGroup;
+import dev.lockstep.sync.internal.server.ServerAccess;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -14,7 +14,7 @@ public interface EarlyProof {
      * @return null if the target does not report its changes; the caller must then compare everything in the pause
      */
     @Nullable
-    Comparison begin(TouchedKeys touched, EventLoopGroup loops, Consumer<String> told) throws InterruptedException;
+    Comparison begin(TouchedKeys touched, ServerAccess target, Consumer<String> told) throws InterruptedException;
 
     /** One attempt. The caller calls its methods in their order, on one thread. */
     interface Comparison extends AutoCloseable {

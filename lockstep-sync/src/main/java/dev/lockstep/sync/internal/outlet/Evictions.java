@@ -6,9 +6,7 @@ import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.trouble.DivergenceException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import java.util.ArrayList;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.CompletableFuture;
@@ -38,7 +36,7 @@ public final class Evictions {
 
     /** @throws RetryLaterException while a server has evicted keys and still may, since a full copy would be in vain */
     public void awaitEnd() throws RetryLaterException, InterruptedException {
-        for (ServerFacts server : servers()) {
+        for (ServerFacts server : primaries.facts()) {
             if (server.mayEvict() && server.number(COUNT) > 0) {
                 throw new RetryLaterException(
                         "error: " + server.address() + " of the target has evicted keys (maxmemory-policy "
@@ -52,7 +50,7 @@ public final class Evictions {
     /** A full copy begins: earlier evictions do not matter. */
     public void begin() throws RetryLaterException, InterruptedException {
         before.clear();
-        servers().forEach(server -> before.put(server.text("run_id"), server.number(COUNT)));
+        primaries.facts().forEach(server -> before.put(server.text("run_id"), server.number(COUNT)));
         notes.write(
                 Note.EVICTED,
                 before.entrySet().stream()
@@ -72,7 +70,7 @@ public final class Evictions {
             int equals = server.indexOf('=');
             before.put(server.substring(0, equals), Long.parseLong(server.substring(equals + 1)));
         }
-        servers().forEach(this::judge);
+        primaries.facts().forEach(this::judge);
         watching = true;
     }
 
@@ -82,7 +80,7 @@ public final class Evictions {
             askedAt = now;
             primaries
                     .all()
-                    .forEach(primary -> asked.put(primary, primary.replies().send(INFO)));
+                    .forEach(primary -> asked.put(primary, primary.connection().send(INFO)));
         } else if (!asked.isEmpty() && asked.values().stream().allMatch(CompletableFuture::isDone)) {
             asked.forEach((primary, reply) -> {
                 if (!reply.isCompletedExceptionally()) {
@@ -101,13 +99,5 @@ public final class Evictions {
             throw new DivergenceException(
                     String.format(Locale.ROOT, "%s of the target has evicted %,d keys", server.address(), evicted));
         }
-    }
-
-    private List<ServerFacts> servers() throws RetryLaterException, InterruptedException {
-        List<ServerFacts> servers = new ArrayList<>();
-        for (TargetNode primary : primaries.all()) {
-            servers.add(ServerFacts.of(primary.node(), primary.replies().ask(INFO), Map.of()));
-        }
-        return servers;
     }
 }

@@ -3,7 +3,7 @@ package dev.lockstep.sync.internal.outlet;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.SlotSets;
-import dev.lockstep.sync.internal.server.Replies;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.List;
 import org.jspecify.annotations.Nullable;
@@ -36,7 +36,7 @@ public final class ExcludedKeys implements KeyWalk.Step {
     }
 
     @Override
-    public void take(Replies node, TargetNode primary, int database, List<byte[]> page)
+    public void take(ServerConnection node, TargetNode primary, int database, List<byte[]> page)
             throws RetryLaterException, InterruptedException {
         List<byte[]> excluded =
                 page.stream().filter(key -> !now.takes(database, key)).toList();

@@ -1,7 +1,7 @@
 package dev.lockstep.sync.internal.outlet;
 
 import dev.lockstep.sync.internal.key.DatabaseKey;
-import dev.lockstep.sync.internal.server.Replies;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.KeySlot;
 import java.util.ArrayDeque;
@@ -37,7 +37,7 @@ public final class GraceRemoval {
                     .add(name);
         }
         for (Map.Entry<Place, List<byte[]>> each : keys.entrySet()) {
-            Replies node = each.getKey().primary().replies();
+            ServerConnection node = each.getKey().primary().connection();
             int database = each.getKey().database();
             node.enter(database);
             Sweep.trueTimes(node, each.getKey().primary(), each.getValue());

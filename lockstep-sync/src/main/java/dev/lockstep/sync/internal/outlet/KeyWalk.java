@@ -3,8 +3,9 @@ package dev.lockstep.sync.internal.outlet;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ScanPage;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.SlotRange;
@@ -17,7 +18,6 @@ import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.stream.Stream;
-import org.jspecify.annotations.Nullable;
 
 /**
  * Scans the target's keys in some slots, page by page, and skips the copy's own keys. Confined to one thread; the target may be
@@ -37,7 +37,7 @@ public final class KeyWalk {
 
     /** Handles the keys of one page. */
     public interface Step {
-        void take(Replies node, TargetNode primary, int database, List<byte[]> keys)
+        void take(ServerConnection node, TargetNode primary, int database, List<byte[]> keys)
                 throws RetryLaterException, InterruptedException;
     }
 
@@ -65,7 +65,7 @@ public final class KeyWalk {
     private final Step step;
     private final ArrayDeque<Place> left = new ArrayDeque<>();
     private final Map<TargetNode, BitSet> owned = new HashMap<>();
-    private String cursor = "0";
+    private String cursor = ScanPage.START;
 
     public KeyWalk(TargetNodes primaries, Scope scope, Wanted wanted, Step step)
             throws RetryLaterException, InterruptedException {
@@ -114,20 +114,15 @@ public final class KeyWalk {
     }
 
     private void take(Place place) throws RetryLaterException, InterruptedException {
-        Replies node = place.primary().replies();
+        ServerConnection node = place.primary().connection();
+        ScanPage page = node.scan(place.database(), cursor);
+        cursor = page.cursor();
+        List<byte[]> keys = new ArrayList<>(page.keys());
+        keys.removeIf(key -> !isChosen(key, place.database()));
         node.enter(place.database());
-        List<Reply> page = Replies.elements(node.ask(CommandWords.of("SCAN", cursor, "COUNT", "1000")));
-        cursor = String.valueOf(Replies.text(page.get(0)));
-        List<byte[]> keys = new ArrayList<>();
-        for (Reply key : Replies.elements(page.get(1))) {
-            byte @Nullable [] name = Replies.bytes(key);
-            if (name != null && isChosen(name, place.database())) {
-                keys.add(name);
-            }
-        }
         step.take(node, place.primary(), place.database(), keys);
         node.leave(place.database());
-        if (cursor.equals("0")) {
+        if (page.isLast()) {
             left.remove();
         }
     }
@@ -143,7 +138,7 @@ public final class KeyWalk {
         if (primaries.isSharded() && wanted == Wanted.ALL) {
             return List.of(0);
         }
-        Replies node = primary.replies();
+        ServerConnection node = primary.connection();
         // The lease may expire at any time, so one transaction counts the keys and checks the lease.
         List<Reply> told = primaries.owns(primary, 0)
                 ? node.together(
@@ -151,7 +146,7 @@ public final class KeyWalk {
                 : List.of(node.ask(KEYSPACE));
         boolean leased = told.size() > 1 && told.get(1) instanceof Reply.Count time && time.value() >= 0;
         List<Integer> found = new ArrayList<>();
-        for (Keyspace line : Keyspace.of(Replies.info(told.get(0)))) {
+        for (Keyspace line : Keyspace.of(told.get(0).info())) {
             long expiring = line.expires() - (leased && line.database() == 0 ? 1 : 0);
             if (wanted == Wanted.ALL || expiring > 0) {
                 found.add(line.database());
@@ -161,13 +156,7 @@ public final class KeyWalk {
     }
 
     private static BitSet slotsOf(TargetNode primary) throws RetryLaterException, InterruptedException {
-        Reply told = primary.replies().ask(CommandWords.of("CLUSTER", "NODES"));
-        SlotView view;
-        try {
-            view = SlotView.parse(String.valueOf(Replies.text(told)));
-        } catch (IllegalArgumentException e) {
-            throw new RetryLaterException(primary.node() + " does not say which slots it owns: " + e.getMessage());
-        }
+        SlotView view = SlotView.of(primary.connection().ask("CLUSTER", "NODES"), primary.node());
         if (!view.isPrimary()) {
             throw new RetryLaterException(primary.node() + " is not a primary of the target any more");
         }
@@ -182,7 +171,7 @@ public final class KeyWalk {
     }
 
     private static RetryLaterException moving(String more) {
-        return new RetryLaterException(
+        return RetryLaterException.slotsMoving(
                 "slots of the target are moving, and all of its keys can be looked at only after that" + more);
     }
 }

@@ -1,7 +1,6 @@
 package dev.lockstep.sync.internal.outlet;
 
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.server.Replies;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import org.jspecify.annotations.Nullable;
@@ -43,10 +42,9 @@ public final class LeaseKeeper implements AutoCloseable {
     }
 
     private void take() throws RetryLaterException, InterruptedException {
-        Replies node = node();
+        ServerConnection node = node();
         context.ownership().acquire(node);
-        byte[] own =
-                Replies.bytes(node.ask(CommandWords.of("DUMP", context.own().epoch())));
+        byte[] own = node.ask("DUMP", context.own().epoch()).bytes();
         if (own == null) {
             throw new RetryLaterException("what was written there is gone again");
         }
@@ -55,13 +53,13 @@ public final class LeaseKeeper implements AutoCloseable {
         memory = TargetStore.memory(node, context.own());
     }
 
-    private Replies node() throws RetryLaterException, InterruptedException {
+    private ServerConnection node() throws RetryLaterException, InterruptedException {
         TargetNode now = primary;
         if (now == null || now.link().isLost()) {
             now = context.connectToRecords();
             primary = now;
         }
-        return now.replies();
+        return now.connection();
     }
 
     private void disconnect() {

@@ -1,8 +1,7 @@
 package dev.lockstep.sync.internal.outlet;
 
-import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.HashMap;
@@ -52,7 +51,7 @@ public final class Libraries {
      *
      * @param names contains null if a name is unknown
      */
-    public synchronized void copied(int lane, Set<@Nullable String> names, Iterable<Replies> nodes)
+    public synchronized void copied(int lane, Set<@Nullable String> names, Iterable<ServerConnection> nodes)
             throws RetryLaterException, InterruptedException {
         Set<String> known = new HashSet<>();
         for (String name : names) {
@@ -68,10 +67,10 @@ public final class Libraries {
         }
         Set<String> wanted = new HashSet<>();
         byLane.values().forEach(wanted::addAll);
-        for (Replies node : nodes) {
+        for (ServerConnection node : nodes) {
             for (String name : of(node)) {
                 if (!wanted.contains(name)) {
-                    node.ask(CommandWords.of("FUNCTION", "DELETE", name));
+                    node.ask("FUNCTION", "DELETE", name);
                     LOG.info(
                             "The function library {} was removed from the target: the source has none of that name",
                             name);
@@ -80,22 +79,17 @@ public final class Libraries {
         }
     }
 
-    private static Set<String> of(Replies node) throws RetryLaterException, InterruptedException {
+    private static Set<String> of(ServerConnection node) throws RetryLaterException, InterruptedException {
         Set<String> names = new HashSet<>();
         List<Reply> libraries;
         try {
-            libraries = Replies.elements(node.ask(CommandWords.of("FUNCTION", "LIST")));
+            libraries = node.ask("FUNCTION", "LIST").elements();
         } catch (OperatorNeededException e) {
             LOG.warn("Function libraries that only the target has are left there: {}", e.getMessage());
             return names;
         }
         for (Reply library : libraries) {
-            List<Reply> facts = Replies.elements(library);
-            for (int i = 0; i + 1 < facts.size(); i += 2) {
-                if ("library_name".equals(Replies.text(facts.get(i)))) {
-                    names.add(String.valueOf(Replies.text(facts.get(i + 1))));
-                }
-            }
+            names.add(String.valueOf(library.field("library_name").string()));
         }
         return names;
     }

@@ -2,12 +2,11 @@ package dev.lockstep.sync.internal.outlet;
 
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.InfoText;
-import dev.lockstep.topology.internal.Keyspace;
 import java.util.List;
 import java.util.Objects;
 import java.util.concurrent.locks.LockSupport;
@@ -76,12 +75,12 @@ public final class Ownership {
      *
      * @throws OperatorNeededException if another live process is the owner; the message names it
      */
-    void acquire(Replies node) throws RetryLaterException, InterruptedException {
+    void acquire(ServerConnection node) throws RetryLaterException, InterruptedException {
         long left = Long.MAX_VALUE;
-        while (!(node.ask(CommandWords.of("SET", own.owner(), owner, "NX", "PX", Long.toString(LEASE_MILLIS)))
+        while (!(node.ask("SET", own.owner(), owner, "NX", "PX", Long.toString(LEASE_MILLIS))
                 instanceof Reply.Status)) {
-            String other = Replies.text(node.ask(CommandWords.of("GET", own.owner())));
-            long now = Replies.number(node.ask(CommandWords.of("PTTL", own.owner())), 0);
+            String other = node.ask("GET", own.owner()).string();
+            long now = node.ask("PTTL", own.owner()).number(0);
             if (now > left || now > LEASE_MILLIS) {
                 throw new OperatorNeededException("Another process copies to this target"
                         + (own.isNamed() ? " under the name '" + own.name() + "'" : "") + ": " + other
@@ -93,19 +92,19 @@ public final class Ownership {
                 throw new InterruptedException();
             }
         }
-        epoch = Replies.number(node.ask(CommandWords.of("INCR", own.epoch())), 0);
+        epoch = node.ask("INCR", own.epoch()).number(0);
         server = serverRun(node);
     }
 
     /** Renews the lease. Call it every second or two. */
-    void renew(Replies node) throws RetryLaterException, InterruptedException {
-        String now = Replies.text(node.ask(CommandWords.of("GET", own.owner())));
+    void renew(ServerConnection node) throws RetryLaterException, InterruptedException {
+        String now = node.ask("GET", own.owner()).string();
         if (now == null && mayReturn(node)) {
             register.confirm(node, true); // before any other key, so that a sibling recognises the server
-            node.ask(CommandWords.of("SET", own.owner(), owner, "NX", "PX", Long.toString(LEASE_MILLIS)));
-            now = Replies.text(node.ask(CommandWords.of("GET", own.owner())));
+            node.ask("SET", own.owner(), owner, "NX", "PX", Long.toString(LEASE_MILLIS));
+            now = node.ask("GET", own.owner()).string();
             if (owner.equals(now)) {
-                node.ask(CommandWords.of("SET", own.epoch(), Long.toString(epoch), "NX"));
+                node.ask("SET", own.epoch(), Long.toString(epoch), "NX");
             }
         }
         if (!owner.equals(now)) {
@@ -113,7 +112,7 @@ public final class Ownership {
                     + " does, since this one stood still, or was cut off, for longer than its lease";
             check();
         }
-        node.ask(CommandWords.of("PEXPIRE", own.owner(), Long.toString(LEASE_MILLIS)));
+        node.ask("PEXPIRE", own.owner(), Long.toString(LEASE_MILLIS));
         register.confirm(node, false);
     }
 
@@ -122,13 +121,12 @@ public final class Ownership {
      *
      * @throws OperatorNeededException if this is another server, with data of its own
      */
-    private boolean mayReturn(Replies node) throws RetryLaterException, InterruptedException {
-        String latest = Replies.text(node.ask(CommandWords.of("GET", own.epoch())));
+    private boolean mayReturn(ServerConnection node) throws RetryLaterException, InterruptedException {
+        String latest = node.ask("GET", own.epoch()).string();
         if (latest != null) {
             return latest.equals(Long.toString(epoch));
         }
-        boolean empty = Keyspace.of(Replies.info(node.ask(CommandWords.of("INFO", "keyspace"))))
-                .isEmpty();
+        boolean empty = node.keyspace().isEmpty();
         String now = serverRun(node);
         if (!empty && !now.equals(server) && !register.findsSibling(node)) {
             lost = node + " does not know of this copy, and holds other data; expected the server that was copied"
@@ -139,14 +137,14 @@ public final class Ownership {
         return true;
     }
 
-    private static String serverRun(Replies node) throws RetryLaterException, InterruptedException {
-        InfoText server = Replies.info(node.ask(CommandWords.of("INFO", "server")));
+    private static String serverRun(ServerConnection node) throws RetryLaterException, InterruptedException {
+        InfoText server = node.ask("INFO", "server").info();
         return Objects.requireNonNullElse(server.field("run_id"), "unknown");
     }
 
     /** Kills the connections of former owners at a node. */
-    void expelOthers(Replies node) throws RetryLaterException, InterruptedException {
-        String list = Replies.text(node.ask(CommandWords.of("CLIENT", "LIST", "TYPE", "NORMAL")));
+    void expelOthers(ServerConnection node) throws RetryLaterException, InterruptedException {
+        String list = node.ask("CLIENT", "LIST", "TYPE", "NORMAL").string();
         for (String line : String.valueOf(list).split("\n", -1)) {
             String name = field(line, "name=");
             String id = field(line, "id=");
@@ -154,7 +152,7 @@ public final class Ownership {
                 node.send(CommandWords.of("CLIENT", "KILL", "ID", id)); // it may be gone already
             }
         }
-        node.ask(CommandWords.of("PING"));
+        node.ask("PING");
     }
 
     /** The value after {@code name}, such as {@code id=}, in a line of CLIENT LIST. */
@@ -183,10 +181,10 @@ public final class Ownership {
     }
 
     /** Deletes the lease, so that a successor need not wait. A first owner that has begun no copy leaves no key behind. */
-    void release(Replies node) throws RetryLaterException, InterruptedException {
-        if (owner.equals(Replies.text(node.ask(CommandWords.of("GET", own.owner()))))) {
+    void release(ServerConnection node) throws RetryLaterException, InterruptedException {
+        if (owner.equals(node.ask("GET", own.owner()).string())) {
             boolean unused = epoch == 1
-                    && Replies.bytes(node.ask(CommandWords.of("HGET", own.records(), CopyRecord.SELECTION))) == null;
+                    && node.ask("HGET", own.records(), CopyRecord.SELECTION).bytes() == null;
             node.ask(unused ? CommandWords.of("DEL", own.owner(), own.epoch()) : CommandWords.of("DEL", own.owner()));
         }
     }

@@ -38,15 +38,15 @@ public final class ReplicaWait {
         all.add(primaries.records());
         for (TargetNode primary : all) {
             int slot = primary == primaries.records() ? 0 : primaries.slotOf(primary);
-            primary.replies().ask(CommandWords.of("SET", context.own().waitMarker(slot), "1"));
+            primary.connection().ask("SET", context.own().waitMarker(slot), "1");
         }
-        return new ReplicaWait(context.target(), all, context.patience());
+        return new ReplicaWait(new TargetTopology(context.target()), all, context.patience());
     }
 
     /** Deletes the keys that {@link #by} writes. */
     public static void removeMarkers(TargetNodes primaries) throws RetryLaterException, InterruptedException {
         for (TargetNode primary : primaries.all()) {
-            primary.replies().ask(CommandWords.of("DEL", primaries.own().waitMarker(primaries.slotOf(primary))));
+            primary.connection().ask("DEL", primaries.own().waitMarker(primaries.slotOf(primary)));
         }
     }
 

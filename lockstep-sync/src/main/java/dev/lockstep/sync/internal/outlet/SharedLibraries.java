@@ -4,13 +4,12 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.DivergenceException;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.util.Arrays;
-import java.util.concurrent.CompletableFuture;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -32,26 +31,25 @@ public final class SharedLibraries {
         if (!target.own().isNamed()) {
             return;
         }
-        Replies node = target.records().replies();
+        ServerConnection node = target.records().connection();
         String notes = target.own().checkpoints(0);
         CommandWords load = CommandWords.of(ascii("FUNCTION"), ascii("LOAD"), code);
         Reply told = node.askOrError(load);
         Matcher exists = EXISTS.matcher(told instanceof Reply.Failure failure ? failure.text() : "");
         if (!exists.find()) {
-            String name = Replies.text(node.await(CompletableFuture.completedFuture(told), load));
+            String name = node.accepted(told, load).string();
             // Another copy may have brought a library of this name, which an operator has deleted since.
             for (String other : CopyRegister.read(node).besides(target.own())) {
-                node.askOrError(CommandWords.of("HDEL", new OwnKeys(other).checkpoints(0), "library:" + name));
+                node.askOrError("HDEL", new OwnKeys(other).checkpoints(0), "library:" + name);
             }
-            node.ask(CommandWords.of("HSET", notes, "library:" + name, "1"));
+            node.ask("HSET", notes, "library:" + name, "1");
             return;
         }
         String name = exists.group(1);
-        if (Replies.bytes(node.ask(CommandWords.of("HGET", notes, "library:" + name))) == null
-                && Replies.elements(node.ask(CommandWords.of("FUNCTION", "LIST", "LIBRARYNAME", name, "WITHCODE")))
-                        .stream()
-                        .flatMap(library -> Replies.elements(library).stream())
-                        .noneMatch(fact -> Arrays.equals(Replies.bytes(fact), code))) {
+        if (node.ask("HGET", notes, "library:" + name).bytes() == null
+                && node.ask("FUNCTION", "LIST", "LIBRARYNAME", name, "WITHCODE").elements().stream()
+                        .flatMap(library -> library.elements().stream())
+                        .noneMatch(fact -> Arrays.equals(fact.bytes(), code))) {
             throw new OperatorNeededException(
                     "The target has a function library '" + name + "' with other code than the"
                             + " source's, and the copy '" + target.own().name()

@@ -6,9 +6,8 @@ import dev.lockstep.sync.internal.command.Resp;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.KeyHashes;
 import dev.lockstep.sync.internal.server.ExpiryTimes;
-import dev.lockstep.sync.internal.server.PassingErrors;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.KeySlot;
 import io.netty.buffer.ByteBuf;
@@ -134,12 +133,12 @@ public final class Sweep {
     }
 
     /** Removes the grace from some keys in the selected database of one node. */
-    static void trueTimes(Replies node, TargetNode primary, List<byte[]> keys)
+    static void trueTimes(ServerConnection node, TargetNode primary, List<byte[]> keys)
             throws RetryLaterException, InterruptedException {
         times(node, primary, -1, keys, Sweep::withoutGrace);
     }
 
-    private static void times(Replies node, TargetNode primary, int database, List<byte[]> keys, Times written)
+    private static void times(ServerConnection node, TargetNode primary, int database, List<byte[]> keys, Times written)
             throws RetryLaterException, InterruptedException {
         if (keys.isEmpty()) {
             return;
@@ -211,7 +210,7 @@ public final class Sweep {
                         primary.fail(new TargetNode.Trouble(
                                 primary.node() + " answered " + new String(command, StandardCharsets.US_ASCII)
                                         + " with: " + failure.text(),
-                                !PassingErrors.isPassing(failure),
+                                failure,
                                 -1));
                     }
                     receiver.accept(reply);

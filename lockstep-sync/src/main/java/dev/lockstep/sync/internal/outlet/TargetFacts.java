@@ -5,8 +5,8 @@ import dev.lockstep.sync.internal.command.ReplicatedCommand;
 import dev.lockstep.sync.internal.command.TargetShape;
 import dev.lockstep.sync.internal.key.HashKey;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import java.security.SecureRandom;
 import java.util.ArrayList;
@@ -28,7 +28,7 @@ record TargetFacts(TargetShape shape, @Nullable RdbFormat format, HashKey hashKe
     private static final int MOST_DATABASES = 1 << 20;
 
     /** @param payload what the node answers to DUMP */
-    static TargetFacts ask(Replies node, boolean sharded, byte[] payload)
+    static TargetFacts ask(ServerConnection node, boolean sharded, byte[] payload)
             throws RetryLaterException, InterruptedException {
         SecureRandom random = new SecureRandom();
         return new TargetFacts(
@@ -38,13 +38,13 @@ record TargetFacts(TargetShape shape, @Nullable RdbFormat format, HashKey hashKe
                 () -> random.nextLong() >>> 1);
     }
 
-    private static int databases(Replies node) throws RetryLaterException, InterruptedException {
-        List<Reply> told = Replies.elements(node.askOrError(CommandWords.of("CONFIG", "GET", "databases")));
-        return told.size() < 2 ? countDatabases(node) : Integer.parseInt(String.valueOf(Replies.text(told.get(1))));
+    private static int databases(ServerConnection node) throws RetryLaterException, InterruptedException {
+        String databases = node.setting("databases");
+        return databases == null ? countDatabases(node) : Integer.parseInt(databases);
     }
 
     /** Managed services have no CONFIG. */
-    private static int countDatabases(Replies node) throws RetryLaterException, InterruptedException {
+    private static int countDatabases(ServerConnection node) throws RetryLaterException, InterruptedException {
         int there = 1;
         int missing = MOST_DATABASES;
         while (missing - there > 1) {
@@ -63,7 +63,8 @@ record TargetFacts(TargetShape shape, @Nullable RdbFormat format, HashKey hashKe
      * Asks only for commands without a subcommand: the others that change keys are older than any target. A server that does not
      * answer is assumed to know all.
      */
-    private static Set<ReplicatedCommand> unknown(Replies node) throws RetryLaterException, InterruptedException {
+    private static Set<ReplicatedCommand> unknown(ServerConnection node)
+            throws RetryLaterException, InterruptedException {
         List<ReplicatedCommand> commands = new ArrayList<>();
         List<String> question = new ArrayList<>(List.of("COMMAND", "INFO"));
         for (ReplicatedCommand command : ReplicatedCommand.values()) {
@@ -72,11 +73,12 @@ record TargetFacts(TargetShape shape, @Nullable RdbFormat format, HashKey hashKe
                 question.add(command.words());
             }
         }
-        List<Reply> told = Replies.elements(node.askOrError(CommandWords.of(question.toArray(String[]::new))));
+        List<Reply> told = node.askOrError(CommandWords.of(question.toArray(String[]::new)))
+                .elements();
         Set<ReplicatedCommand> unknown = EnumSet.noneOf(ReplicatedCommand.class);
         if (told.size() == commands.size()) {
             for (int i = 0; i < commands.size(); i++) {
-                if (Replies.elements(told.get(i)).isEmpty()) {
+                if (told.get(i).elements().isEmpty()) {
                     unknown.add(commands.get(i));
                 }
             }

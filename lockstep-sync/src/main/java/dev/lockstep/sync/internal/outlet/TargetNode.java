@@ -1,10 +1,11 @@
 package dev.lockstep.sync.internal.outlet;
 
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.ServerLink;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.ErrorCode;
 import io.netty.buffer.ByteBuf;
 import java.time.Duration;
 import java.util.concurrent.TimeUnit;
@@ -39,10 +40,10 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
     /**
      * A failure of the connection, or an error reply.
      *
-     * @param fatal whether a retry would fail too
+     * @param error null if the connection has failed
      * @param place of the refused item in the snapshot or stream; -1 if unknown
      */
-    public record Trouble(String why, boolean fatal, long place) {}
+    public record Trouble(String why, Reply.@Nullable Failure error, long place) {}
 
     /**
      * @param mostBytes how many bytes may be unanswered before a send waits
@@ -66,8 +67,8 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
         return node;
     }
 
-    public Replies replies() {
-        return new Replies(link(), patience);
+    public ServerConnection connection() {
+        return new ServerConnection(link(), patience);
     }
 
     public ServerLink link() {
@@ -179,7 +180,7 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
 
     @Override
     public void lost(String why) {
-        fail(new Trouble("the connection to " + node + " was lost: " + why, false, -1));
+        fail(new Trouble("the connection to " + node + " was lost: " + why, null, -1));
     }
 
     private void await(BooleanSupplier condition) throws RetryLaterException, InterruptedException {
@@ -205,12 +206,14 @@ public final class TargetNode implements ServerLink.Listener, AutoCloseable {
     }
 
     private void throwTrouble() throws RetryLaterException {
-        if (trouble != null && !trouble.fatal()) {
-            throw new RetryLaterException(trouble.why());
+        if (trouble == null) {
+            return;
         }
-        if (trouble != null) {
+        Reply.Failure error = trouble.error();
+        if (error != null && !error.isPassing()) {
             throw new TargetRefusedException(trouble);
         }
+        throw new RetryLaterException(trouble.why(), error == null ? ErrorCode.OTHER : error.code());
     }
 
     @Override

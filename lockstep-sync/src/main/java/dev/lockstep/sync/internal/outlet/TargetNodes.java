@@ -3,9 +3,10 @@ package dev.lockstep.sync.internal.outlet;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.server.Replies;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.sync.internal.server.ServerLink;
-import dev.lockstep.sync.internal.server.ServerLinkOpener;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.NodeAddress;
 import java.util.ArrayList;
@@ -28,10 +29,10 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
     private final TargetNode records;
     private final Selection selection;
 
-    private TargetNodes(TargetTopology target, CopyContext context) throws RetryLaterException {
-        this.target = target;
+    private TargetNodes(CopyContext context) throws RetryLaterException {
+        this.target = new TargetTopology(context.target());
         this.selection = context.selection();
-        this.sharded = target.isSharded();
+        this.sharded = context.target().isSharded();
         this.owners = target.owners();
         this.records = context.unconnected(owners.get(0));
         for (NodeAddress owner : owners) {
@@ -42,7 +43,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
 
     /** Connects to all primaries as the target's owner, and kills the connections of former owners. */
     static TargetNodes open(CopyContext context) throws RetryLaterException, InterruptedException {
-        TargetNodes primaries = new TargetNodes(context.target(), context);
+        TargetNodes primaries = new TargetNodes(context);
         List<TargetNode> every = new ArrayList<>(primaries.byNode.values());
         every.add(primaries.records);
         boolean made = false;
@@ -50,10 +51,10 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
             connect(every, context, context.ownership().connectionName());
             // A Valkey in import mode expires no keys for a client that sends this. Other servers refuse it.
             every.forEach(primary -> primary.link().call(CommandWords.of("CLIENT", "IMPORT-SOURCE", "ON")));
-            Replies records = primaries.records.replies();
+            ServerConnection records = primaries.records.connection();
             context.ownership().renew(records); // only the owner may kill connections
             for (TargetNode primary : primaries.all()) {
-                context.ownership().expelOthers(primary.replies());
+                context.ownership().expelOthers(primary.connection());
             }
             context.ownership().renew(records); // after all connections have their names
             made = true;
@@ -74,8 +75,9 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
 
     private static void connect(List<TargetNode> primaries, CopyContext context, String name)
             throws RetryLaterException, InterruptedException {
-        List<CompletableFuture<ServerLink>> links =
-                primaries.stream().map(primary -> context.open(primary, name)).toList();
+        List<CompletableFuture<ServerLink>> links = primaries.stream()
+                .map(primary -> context.target().link(primary.node(), name, primary))
+                .toList();
         boolean made = false;
         try {
             for (int i = 0; i < links.size(); i++) {
@@ -95,7 +97,7 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
     private static ServerLink opened(NodeAddress node, CompletableFuture<ServerLink> link, CopyContext context)
             throws RetryLaterException, InterruptedException {
         try {
-            return ServerLinkOpener.await(link, node, context.patience());
+            return ServerAccess.await(link, node, context.patience());
         } catch (RetryLaterException e) {
             if (link.isCompletedExceptionally()) {
                 context.target().suspect(node, String.valueOf(e.getMessage()));
@@ -123,8 +125,17 @@ public final class TargetNodes implements SlotRouting, AutoCloseable {
         return new ArrayList<>(byNode.values());
     }
 
-    public List<Replies> replies() {
-        return byNode.values().stream().map(TargetNode::replies).toList();
+    public List<ServerConnection> connections() {
+        return byNode.values().stream().map(TargetNode::connection).toList();
+    }
+
+    /** What INFO of each primary says now. */
+    public List<ServerFacts> facts() throws RetryLaterException, InterruptedException {
+        List<ServerFacts> facts = new ArrayList<>();
+        for (ServerConnection primary : connections()) {
+            facts.add(ServerFacts.of(primary.node(), primary.ask("INFO"), Map.of()));
+        }
+        return facts;
     }
 
     /** The connection for the copy's records: to the owner of slot 0, always in database 0. */

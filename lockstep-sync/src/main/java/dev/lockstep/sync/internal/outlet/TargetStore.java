@@ -5,8 +5,8 @@ import static dev.lockstep.sync.internal.command.Resp.ascii;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.OwnKeys;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.DivergenceException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.KeySlot;
@@ -21,18 +21,19 @@ import org.jspecify.annotations.Nullable;
 public final class TargetStore {
 
     private final TargetNodes primaries;
-    private final Replies records;
+    private final ServerConnection records;
     private @Nullable Canaries signs;
 
     public TargetStore(TargetNodes primaries) {
         this.primaries = primaries;
-        this.records = primaries.records().replies();
+        this.records = primaries.records().connection();
     }
 
     /** Null if the target has no record of the shard. */
     @Nullable
     public ShardRecord record(int lane) throws RetryLaterException, InterruptedException {
-        String text = Replies.text(records.ask(CommandWords.of("HGET", own().records(), Integer.toString(lane))));
+        String text =
+                records.ask("HGET", own().records(), Integer.toString(lane)).string();
         return text == null ? null : ShardRecord.parse(lane, text, own());
     }
 
@@ -40,13 +41,13 @@ public final class TargetStore {
         return memory(records, own());
     }
 
-    static CopyRecord memory(Replies records, OwnKeys own) throws RetryLaterException, InterruptedException {
-        return CopyRecord.of(records.ask(CommandWords.of("HGETALL", own.records())), own);
+    static CopyRecord memory(ServerConnection records, OwnKeys own) throws RetryLaterException, InterruptedException {
+        return CopyRecord.of(records.ask("HGETALL", own.records()), own);
     }
 
     /** Records the selection and the source. Must precede the record of any shard. */
     public void write(Selection selection, DeploymentIdentity source) throws RetryLaterException, InterruptedException {
-        records.ask(CommandWords.of(
+        records.ask(
                 "HSET",
                 own().records(),
                 CopyRecord.SELECTION,
@@ -54,16 +55,16 @@ public final class TargetStore {
                 CopyRecord.SOURCE,
                 source.toString(),
                 CopyRecord.FORMAT,
-                Integer.toString(CopyRecord.LATEST)));
+                Integer.toString(CopyRecord.LATEST));
     }
 
     /** Deletes the records, which makes the copy's other keys meaningless. */
     public void forgetCopy() throws RetryLaterException, InterruptedException {
-        records.ask(CommandWords.of("DEL", own().records(), own().checkpoints(0)));
+        records.ask("DEL", own().records(), own().checkpoints(0));
     }
 
     public void forget(int lane) throws RetryLaterException, InterruptedException {
-        records.ask(CommandWords.of("HDEL", own().records(), Integer.toString(lane)));
+        records.ask("HDEL", own().records(), Integer.toString(lane));
     }
 
     /** Deletes the records of all shards, so that each gets a new full copy. The copied data stays. */
@@ -82,7 +83,7 @@ public final class TargetStore {
         }
         // The target may have been emptied. Without the selection, the next start would take this for a copy of all
         // keys.
-        records.ask(CommandWords.of(
+        records.ask(
                 "HSET",
                 own().records(),
                 Integer.toString(record.lane()),
@@ -90,7 +91,7 @@ public final class TargetStore {
                 CopyRecord.BEGUN,
                 "1",
                 CopyRecord.SELECTION,
-                primaries.selection().toString()));
+                primaries.selection().toString());
     }
 
     public OwnKeys own() {
@@ -98,7 +99,7 @@ public final class TargetStore {
     }
 
     /** The node of the records, for the other keys in their slot. */
-    public Replies records() {
+    public ServerConnection records() {
         return records;
     }
 
@@ -109,11 +110,11 @@ public final class TargetStore {
         String field = field(record.lane());
         List<CompletableFuture<Reply>> asked = new ArrayList<>(slots);
         for (int slot = 0; slot < slots; slot++) {
-            asked.add(primaries.of(slot).replies().send(CommandWords.of("HGET", own().checkpoints(slot), field)));
+            asked.add(primaries.of(slot).connection().send(CommandWords.of("HGET", own().checkpoints(slot), field)));
         }
         for (int slot = 0; slot < slots; slot++) {
-            Checkpoint checkpoint =
-                    Checkpoint.parse(Replies.bytes(records.await(asked.get(slot), CommandWords.of("HGET"))), own());
+            Checkpoint checkpoint = Checkpoint.parse(
+                    records.await(asked.get(slot), CommandWords.of("HGET")).bytes(), own());
             if (checkpoint != null && checkpoint.copyId() == record.copyId()) {
                 offsets.put(slot, checkpoint.offset());
             }

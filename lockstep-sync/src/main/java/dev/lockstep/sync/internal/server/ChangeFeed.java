@@ -3,10 +3,8 @@ package dev.lockstep.sync.internal.server;
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import io.netty.buffer.ByteBuf;
-import io.netty.channel.EventLoopGroup;
 import java.util.ArrayDeque;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
@@ -66,9 +64,9 @@ public final class ChangeFeed implements AutoCloseable {
      * @throws OperatorNeededException with the server's answer, if it refuses RESP3 or tracking
      * @throws RetryLaterException if the server does not answer, or refuses for a reason that may pass
      */
-    public static ChangeFeed tracking(Deployment deployment, EventLoopGroup loops, NodeAddress node, Listener listener)
+    public static ChangeFeed tracking(ServerAccess access, NodeAddress node, Listener listener)
             throws RetryLaterException, InterruptedException {
-        return open(deployment, loops, node, listener, "HELLO 3", "CLIENT TRACKING ON BCAST");
+        return open(access, node, listener, "HELLO 3", "CLIENT TRACKING ON BCAST");
     }
 
     /**
@@ -78,30 +76,27 @@ public final class ChangeFeed implements AutoCloseable {
      * @throws OperatorNeededException with the server's answer, if it refuses the subscription
      * @throws RetryLaterException if the server does not answer, or refuses for a reason that may pass
      */
-    public static ChangeFeed events(Deployment deployment, EventLoopGroup loops, NodeAddress node, Listener listener)
+    public static ChangeFeed events(ServerAccess access, NodeAddress node, Listener listener)
             throws RetryLaterException, InterruptedException {
-        return open(deployment, loops, node, listener, "PSUBSCRIBE " + EVENTS + "*__:*");
+        return open(access, node, listener, "PSUBSCRIBE " + EVENTS + "*__:*");
     }
 
-    private static ChangeFeed open(
-            Deployment deployment, EventLoopGroup loops, NodeAddress node, Listener listener, String... commands)
+    private static ChangeFeed open(ServerAccess access, NodeAddress node, Listener listener, String... commands)
             throws RetryLaterException, InterruptedException {
         CompletableFuture<String> loss = new CompletableFuture<>();
-        var opening = new ServerLinkOpener(deployment).open(loops, node, "lockstep-feed", loss::complete);
+        var opening = access.link(node, "lockstep-feed", loss::complete);
         boolean begun = false;
         try {
-            ServerLink link = ServerLinkOpener.await(opening, node, deployment.timeout());
+            ServerLink link =
+                    ServerAccess.await(opening, node, access.deployment().timeout());
             ChangeFeed feed = new ChangeFeed(link, listener);
             var unused = loss.thenAccept(why -> link.run(() -> feed.gone(why)));
-            Replies replies = new Replies(link, deployment.timeout());
+            ServerConnection connection =
+                    new ServerConnection(link, access.deployment().timeout());
             for (String text : commands) {
                 CommandWords command = CommandWords.of(text.split(" "));
-                if (replies.awaitOrError(feed.call(command), command) instanceof Reply.Failure failure) {
-                    String why = node + " answered " + text + " with: " + failure.text();
-                    if (PassingErrors.isPassing(failure)) {
-                        throw new RetryLaterException(why);
-                    }
-                    throw new OperatorNeededException(why);
+                if (connection.awaitOrError(feed.call(command), command) instanceof Reply.Failure failure) {
+                    throw failure.retryOrStop(node + " answered " + text + " with: " + failure.text(), "");
                 }
             }
             feed.wanted = true;
@@ -162,11 +157,11 @@ public final class ChangeFeed implements AutoCloseable {
     private void arrived(ByteBuf bytes) {
         Reply reply;
         while ((reply = decoder.next(bytes)) != null) {
-            List<Reply> parts = Replies.elements(reply);
-            if (parts.size() == 2 && "invalidate".equals(Replies.text(parts.get(0)))) {
+            List<Reply> parts = reply.elements();
+            if (parts.size() == 2 && "invalidate".equals(parts.get(0).string())) {
                 invalidated(parts.get(1));
-            } else if (parts.size() == 4 && "pmessage".equals(Replies.text(parts.get(0)))) {
-                Matcher channel = CHANNEL.matcher(String.valueOf(Replies.text(parts.get(2))));
+            } else if (parts.size() == 4 && "pmessage".equals(parts.get(0).string())) {
+                Matcher channel = CHANNEL.matcher(String.valueOf(parts.get(2).string()));
                 if (channel.lookingAt() && parts.get(3) instanceof Reply.Bulk name) {
                     listener.key(Integer.parseInt(channel.group(1)), name.bytes());
                 }
@@ -182,7 +177,7 @@ public final class ChangeFeed implements AutoCloseable {
         if (keys instanceof Reply.Nil) {
             listener.everything();
         }
-        for (Reply key : Replies.elements(keys)) {
+        for (Reply key : keys.elements()) {
             if (key instanceof Reply.Bulk name) {
                 listener.key(name.bytes());
             }

@@ -1,6 +1,7 @@
 package dev.lockstep.sync.internal.server;
 
 import dev.lockstep.topology.internal.InfoText;
+import dev.lockstep.topology.internal.ServerVersion;
 
 /** Decides whether a server gets {@code CLIENT NO-TOUCH ON}, with which reads do not change what it evicts. A pure function. */
 public final class NoTouch {
@@ -8,17 +9,15 @@ public final class NoTouch {
      * while none runs (redis/redis#14415, valkey-io/valkey#2347). Both the fault and its fix went into patch releases, so only lines
      * that began after the fix are trusted. */
 
-    private static final int REDIS_SINCE = 804;
-    private static final int VALKEY_SINCE = 900;
     /** A build of any age from the main branch calls itself 255.255.255. */
-    private static final int UNRELEASED = 25_500;
+    private static final int UNRELEASED = 255;
 
     private NoTouch() {}
 
     /** @param server its reply to {@code INFO server} */
     public static boolean isSafe(InfoText server) {
-        boolean valkey = server.field("valkey_version") != null;
-        int line = ServerFacts.line(server, valkey ? "valkey_version" : "redis_version");
-        return line >= (valkey ? VALKEY_SINCE : REDIS_SINCE) && line < UNRELEASED;
+        ServerVersion version = ServerVersion.of(server);
+        boolean isFixed = version.isValkey() ? version.atLeast(9, 0) : version.atLeast(8, 4);
+        return isFixed && version.major() < UNRELEASED;
     }
 }

@@ -1,6 +1,18 @@
 package dev.lockstep.sync.internal.server;
 
+import dev.lockstep.sync.internal.trouble.ErrorReplyException;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.Position;
+import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.Role;
+import dev.lockstep.topology.internal.ErrorCode;
+import dev.lockstep.topology.internal.InfoText;
+import java.nio.charset.StandardCharsets;
+import java.util.LinkedHashMap;
 import java.util.List;
+import java.util.Map;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
 
 /** The reply of a server to one command. Immutable as long as nobody changes the bytes of a {@link Bulk}. */
 public sealed interface Reply {
@@ -11,15 +23,100 @@ public sealed interface Reply {
     Status QUEUED = new Status("QUEUED");
     Nil NIL = new Nil();
 
+    /** The bytes of a bulk string; null for any other reply. */
+    default byte @Nullable [] bytes() {
+        return null;
+    }
+
+    /** The text of a status or a bulk string; null for any other reply. */
+    default @Nullable String string() {
+        byte[] bytes = bytes();
+        return this instanceof Status status
+                ? status.text()
+                : bytes == null ? null : new String(bytes, StandardCharsets.UTF_8);
+    }
+
+    /** The integer, or {@code otherwise} for any other reply. */
+    default long number(long otherwise) {
+        return this instanceof Count count ? count.value() : otherwise;
+    }
+
+    /** The elements of an array; none for any other reply. */
+    default List<Reply> elements() {
+        return List.of();
+    }
+
+    /** An array of names and values, as {@code HGETALL} returns it, in its order. */
+    default Map<String, Reply> fields() {
+        List<Reply> words = elements();
+        Map<String, Reply> fields = new LinkedHashMap<>();
+        for (int i = 0; i + 1 < words.size(); i += 2) {
+            fields.put(String.valueOf(words.get(i).string()), words.get(i + 1));
+        }
+        return fields;
+    }
+
+    /** The value of one of the {@link #fields}; {@link #NIL} if there is none. */
+    default Reply field(String name) {
+        return fields().getOrDefault(name, NIL);
+    }
+
+    /** A reply to {@code INFO}. It has no fields if the server refused. */
+    default InfoText info() {
+        return new InfoText(Objects.requireNonNullElse(string(), ""));
+    }
+
+    /** A reply to {@code INFO replication}; null if it cannot be parsed. */
+    default @Nullable ReplicationInfo replication() {
+        try {
+            return ReplicationInfo.parse(String.valueOf(string()));
+        } catch (IllegalArgumentException e) {
+            return null;
+        }
+    }
+
+    /** The position in a reply to {@code INFO replication}; null unless the server is a primary. */
+    default @Nullable Position primaryPosition() {
+        ReplicationInfo info = replication();
+        return info != null && info.role() == Role.PRIMARY ? info.position() : null;
+    }
+
     /** A word such as {@code OK}. */
     record Status(String text) implements Reply {}
 
     /** An error reply, whose first word is its code. */
     record Failure(String text) implements Reply {
 
-        /** Whether it has this code, such as {@code MOVED}. */
-        public boolean is(String kind) {
-            return text.startsWith(kind) && (text.length() == kind.length() || text.charAt(kind.length()) == ' ');
+        /** The code; for a transaction that EXEC discards, that of the reason. */
+        public ErrorCode code() {
+            return ErrorCode.of(text);
+        }
+
+        public boolean is(ErrorCode code) {
+            return code() == code;
+        }
+
+        /** Whether the command has not run, and may succeed later. No command may be skipped, so any other error stops a copy. */
+        public boolean isPassing() {
+            return code().isPassing();
+        }
+
+        /** Whether the node does not serve the key now, because its slot moves or has moved. */
+        public boolean isSlotMove() {
+            return code().isRedirect() || is(ErrorCode.TRYAGAIN);
+        }
+
+        /**
+         * The exception to throw for an error that may pass.
+         *
+         * @param advice follows {@code why} if the error lasts
+         * @throws ErrorReplyException if it lasts
+         */
+        public RetryLaterException retryOrStop(String why, String advice) {
+            if (!isPassing()) {
+                throw new ErrorReplyException(why + advice, text);
+            }
+            return new RetryLaterException(why, code());
         }
     }
 

@@ -4,11 +4,11 @@ import dev.lockstep.sync.internal.rdb.RdbFormat;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.internal.InfoText;
 import dev.lockstep.topology.internal.Keyspace;
+import dev.lockstep.topology.internal.ServerVersion;
 import java.util.List;
 import java.util.Map;
 import java.util.Objects;
 import java.util.TreeMap;
-import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 import org.jspecify.annotations.Nullable;
 
@@ -56,7 +56,7 @@ public record ServerFacts(
 
     /** The facts in a reply to {@code INFO}; none if it is an error. */
     public static ServerFacts of(NodeAddress address, Reply reply, Map<String, String> config) {
-        return new ServerFacts(address, Replies.info(reply), config, null, null, 0, 0, Rights.NOT_ASKED);
+        return new ServerFacts(address, reply.info(), config, null, null, 0, 0, Rights.NOT_ASKED);
     }
 
     public List<String> modules() {
@@ -101,16 +101,8 @@ public record ServerFacts(
         return keys;
     }
 
-    /** The version in a field of INFO, such as 702 for 7.2.4; 0 if there is none. */
-    public static int line(InfoText info, String field) {
-        Matcher numbers = Pattern.compile("(\\d{1,4})\\.(\\d{1,3})").matcher(String.valueOf(info.field(field)));
-        return numbers.lookingAt() ? 100 * Integer.parseInt(numbers.group(1)) + Integer.parseInt(numbers.group(2)) : 0;
-    }
-
-    /** Such as {@code redis 7.0.15}. */
-    public String version() {
-        return info.field("valkey_version") != null
-                ? "valkey " + text("valkey_version")
-                : "redis " + text("redis_version");
+    /** Its product and version. */
+    public ServerVersion version() {
+        return ServerVersion.of(info);
     }
 }

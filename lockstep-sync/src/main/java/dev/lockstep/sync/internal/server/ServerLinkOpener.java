@@ -1,11 +1,13 @@
 package dev.lockstep.sync.internal.server;
 
 import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.trouble.ErrorReplyException;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Tls;
+import dev.lockstep.topology.internal.ErrorCode;
 import io.lettuce.core.RedisCredentials;
 import io.lettuce.core.SslVerifyMode;
 import io.netty.bootstrap.Bootstrap;
@@ -25,11 +27,8 @@ import io.netty.handler.ssl.util.InsecureTrustManagerFactory;
 import io.netty.util.concurrent.DefaultThreadFactory;
 import java.io.IOException;
 import java.security.GeneralSecurityException;
-import java.time.Duration;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
-import java.util.concurrent.TimeoutException;
 import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 
@@ -119,18 +118,6 @@ public final class ServerLinkOpener {
         return attempt.result;
     }
 
-    /** @throws RetryLaterException if the connection fails, or is not made in time */
-    public static ServerLink await(CompletableFuture<ServerLink> link, NodeAddress node, Duration patience)
-            throws RetryLaterException, InterruptedException {
-        try {
-            return link.get(patience.toNanos(), TimeUnit.NANOSECONDS);
-        } catch (TimeoutException e) {
-            throw new RetryLaterException("no connection to " + node + " within " + patience.toMillis() + " ms");
-        } catch (ExecutionException e) {
-            throw RetryLaterException.of(e);
-        }
-    }
-
     /** Logs in once the deployment's provider has supplied the credentials, which it may do on any thread. */
     private void greet(ServerLink link, String name, Attempt attempt) {
         var unused = deployment.resolveCredentials().whenComplete((told, failure) -> {
@@ -147,14 +134,14 @@ public final class ServerLinkOpener {
             String user = credentials.hasUsername() ? credentials.getUsername() : "default";
             link.ask(CommandWords.of("AUTH", user, String.valueOf(credentials.getPassword())), reply -> {
                 if (reply instanceof Reply.Failure failure) {
-                    attempt.refused(link, "it refuses user '" + user + "': " + failure.text());
+                    attempt.refused(link, "it refuses user '" + user + "'", failure);
                 }
             });
         }
         Consumer<Reply> named = reply -> {
             // A user without the right to name its connections may still use them. Only NOAUTH ends the attempt.
-            if (reply instanceof Reply.Failure failure && failure.is("NOAUTH")) {
-                attempt.refused(link, "it asks for a password, and none is given: " + failure.text());
+            if (reply instanceof Reply.Failure failure && failure.is(ErrorCode.NOAUTH)) {
+                attempt.refused(link, "it asks for a password, and none is given", failure);
             } else {
                 attempt.made(link);
             }
@@ -187,6 +174,12 @@ public final class ServerLinkOpener {
 
         void refused(ServerLink link, String why) {
             failed("no use of " + node + ": " + why);
+            link.close();
+        }
+
+        void refused(ServerLink link, String what, Reply.Failure error) {
+            result.completeExceptionally(
+                    new ErrorReplyException("no use of " + node + ": " + what + ": " + error.text(), error.text()));
             link.close();
         }
 

@@ -1,8 +1,10 @@
 package dev.lockstep.sync.internal.server;
 
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.NodeLine;
 import java.util.BitSet;
 import java.util.HashMap;
-import java.util.List;
 import java.util.Map;
 
 /**
@@ -21,52 +23,37 @@ public record SlotView(
         Map<Integer, String> arriving,
         Map<String, BitSet> others) {
 
-    private static final int FIRST_SLOT = 8;
-
     /**
      * Reads the text of {@code CLUSTER NODES}.
      *
      * @throws IllegalArgumentException if it is something else, with what was seen
      */
     public static SlotView parse(String nodes) {
-        String id = "";
-        BitSet owned = new BitSet();
-        Map<Integer, String> leaving = new HashMap<>();
-        Map<Integer, String> arriving = new HashMap<>();
+        NodeLine own = null;
         Map<String, BitSet> others = new HashMap<>();
-        for (String line : nodes.lines().toList()) {
-            List<String> words = List.of(line.strip().split(" +", -1));
-            if (words.size() < FIRST_SLOT) {
-                throw new IllegalArgumentException("CLUSTER NODES has a line of " + words.size() + " words");
-            }
-            List<String> flags = List.of(words.get(2).split(",", -1));
-            boolean own = flags.contains("myself");
-            if (own && flags.contains("master")) {
-                id = words.get(0);
-            }
-            BitSet its = own ? owned : new BitSet();
-            for (String word : words.subList(FIRST_SLOT, words.size())) {
-                read(word, its, leaving, arriving);
-            }
-            if (!own) {
-                others.put(words.get(0), its);
+        for (NodeLine line : NodeLine.parseAll(nodes)) {
+            if (line.isMyself()) {
+                own = line;
+            } else {
+                others.put(line.id(), line.slots());
             }
         }
-        return new SlotView(id, owned, leaving, arriving, others);
+        return own == null
+                ? new SlotView("", new BitSet(), Map.of(), Map.of(), others)
+                : new SlotView(own.isPrimary() ? own.id() : "", own.slots(), own.migrating(), own.importing(), others);
     }
 
-    /** {@code 7}, {@code 7-9}, {@code [7->-id]} or {@code [7-<-id]}. */
-    private static void read(String word, BitSet its, Map<Integer, String> leaving, Map<Integer, String> arriving) {
-        if (word.startsWith("[")) {
-            int dash = word.indexOf('-');
-            int slot = Integer.parseInt(word.substring(1, dash));
-            String peer = word.substring(dash + 3, word.length() - 1);
-            (word.startsWith("->-", dash) ? leaving : arriving).put(slot, peer);
-            return;
+    /**
+     * Reads a node's reply to {@code CLUSTER NODES}.
+     *
+     * @throws RetryLaterException if it is something else
+     */
+    public static SlotView of(Reply nodes, NodeAddress node) throws RetryLaterException {
+        try {
+            return parse(String.valueOf(nodes.string()));
+        } catch (IllegalArgumentException e) {
+            throw new RetryLaterException(node + " does not say which slots it owns: " + e.getMessage());
         }
-        int dash = word.indexOf('-');
-        int first = Integer.parseInt(dash < 0 ? word : word.substring(0, dash));
-        its.set(first, (dash < 0 ? first : Integer.parseInt(word.substring(dash + 1))) + 1);
     }
 
     public boolean isPrimary() {

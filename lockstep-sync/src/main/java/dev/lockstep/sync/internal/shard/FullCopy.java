@@ -174,7 +174,7 @@ final class FullCopy {
         }
         if (!context.own().isNamed()) {
             context.libraries()
-                    .copied(session.lane(), seen.libraries, session.primaries().replies());
+                    .copied(session.lane(), seen.libraries, session.primaries().connections());
         }
         // A replica's stream does not say which database is selected where it begins; its snapshot does.
         int database = (int) Math.max(0, copy.facts().number("repl-stream-db", 0));

@@ -6,8 +6,9 @@ import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.key.KeyText;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ScanPage;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.internal.Keyspace;
 import java.util.ArrayList;
@@ -16,7 +17,6 @@ import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
-import java.util.concurrent.CompletableFuture;
 import org.jspecify.annotations.Nullable;
 
 /** Finds the keys of a source's primary that a mapping would turn into one. It only reads. */
@@ -27,18 +27,16 @@ public final class KeyConflicts {
     private KeyConflicts() {}
 
     /** The first few conflicts, as text for the user; null if there is none. Scans the keys, unless none can conflict. */
-    public static @Nullable String find(Replies node, Selection selection)
+    public static @Nullable String find(ServerConnection node, Selection selection)
             throws RetryLaterException, InterruptedException {
         if (selection.map().isNone()) {
             return null;
         }
-        List<Integer> left =
-                new ArrayList<>(Keyspace.of(Replies.info(node.ask(CommandWords.of("INFO", "keyspace")))).stream()
-                        .sorted(Comparator.comparingLong(
-                                Keyspace::keys)) // so the largest of merged databases needs no scan
-                        .map(Keyspace::database)
-                        .filter(selection::hasSourceDatabase)
-                        .toList());
+        List<Integer> left = new ArrayList<>(node.keyspace().stream()
+                .sorted(Comparator.comparingLong(Keyspace::keys)) // so the largest of merged databases needs no scan
+                .map(Keyspace::database)
+                .filter(selection::hasSourceDatabase)
+                .toList());
         Set<String> found = new LinkedHashSet<>();
         while (!left.isEmpty()) {
             int database = left.remove(0);
@@ -55,16 +53,14 @@ public final class KeyConflicts {
                         + (found.size() > MOST_NAMED ? "; and more" : "");
     }
 
-    private static void scan(Replies node, int database, List<Integer> merged, Selection selection, Set<String> found)
+    private static void scan(
+            ServerConnection node, int database, List<Integer> merged, Selection selection, Set<String> found)
             throws RetryLaterException, InterruptedException {
-        String cursor = "0";
+        String cursor = ScanPage.START;
         do {
-            List<Reply> page =
-                    Replies.elements(in(node, database, List.of(CommandWords.of("SCAN", cursor, "COUNT", "1000")))
-                            .get(0));
-            cursor = String.valueOf(Replies.text(page.get(0)));
-            List<byte[]> keys = Replies.elements(page.get(1)).stream()
-                    .map(key -> Objects.requireNonNull(Replies.bytes(key)))
+            ScanPage page = node.scan(database, cursor);
+            cursor = page.cursor();
+            List<byte[]> keys = page.keys().stream()
                     .filter(key -> selection.takesAtSource(DatabaseKey.of(database, key)))
                     .toList();
             keys.stream()
@@ -76,23 +72,23 @@ public final class KeyConflicts {
                     found.add(inBoth(key, database, other));
                 }
             }
-        } while (!cursor.equals("0") && found.size() <= MOST_NAMED);
+        } while (!cursor.equals(ScanPage.START) && found.size() <= MOST_NAMED);
     }
 
     /** Those of the keys that a database has. */
-    public static List<byte[]> existing(Replies node, int database, List<byte[]> keys)
+    public static List<byte[]> existing(ServerConnection node, int database, List<byte[]> keys)
             throws RetryLaterException, InterruptedException {
         List<byte[]> existing = new ArrayList<>();
         if (!keys.isEmpty()) {
             // A server of a cluster answers with a redirection if it has given the key's slot away.
-            List<Reply> told = in(
-                    node,
+            List<Reply> told = node.askIn(
                     database,
                     keys.stream()
                             .map(key -> CommandWords.of(ascii("EXISTS"), key))
-                            .toList());
+                            .toList(),
+                    error -> error.code().isRedirect());
             for (int i = 0; i < keys.size(); i++) {
-                if (Replies.number(told.get(i), 0) > 0) {
+                if (told.get(i).number(0) > 0) {
                     existing.add(keys.get(i));
                 }
             }
@@ -103,24 +99,5 @@ public final class KeyConflicts {
     public static String inBoth(byte[] key, int one, int other) {
         return "the key '" + KeyText.brief(key, 0, key.length) + "' is in the databases " + Math.min(one, other)
                 + " and " + Math.max(one, other) + ", which become one";
-    }
-
-    /** Asks in one pipeline, and leaves database 0 selected. */
-    private static List<Reply> in(Replies node, int database, List<CommandWords> questions)
-            throws RetryLaterException, InterruptedException {
-        CommandWords select = CommandWords.select(database);
-        CompletableFuture<Reply> selected = node.send(select);
-        List<CompletableFuture<Reply>> asked =
-                questions.stream().map(node::send).toList();
-        node.send(CommandWords.select(0));
-        node.await(selected, select);
-        List<Reply> told = new ArrayList<>();
-        for (int i = 0; i < asked.size(); i++) {
-            Reply reply = node.awaitOrError(asked.get(i), questions.get(i));
-            boolean redirected = reply instanceof Reply.Failure failure
-                    && (failure.text().startsWith("MOVED ") || failure.text().startsWith("ASK "));
-            told.add(redirected ? reply : node.await(asked.get(i), questions.get(i)));
-        }
-        return told;
     }
 }

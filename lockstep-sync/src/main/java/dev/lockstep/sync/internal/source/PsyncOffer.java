@@ -1,14 +1,11 @@
 package dev.lockstep.sync.internal.source;
 
 import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.server.PassingErrors;
-import dev.lockstep.sync.internal.server.Pipeline;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.server.ServerProbe;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
-import io.netty.channel.EventLoopGroup;
 import java.util.List;
 import java.util.regex.Pattern;
 
@@ -38,13 +35,13 @@ public record PsyncOffer(Verdict verdict, String why) {
     }
 
     /** The worst offer of these nodes. */
-    public static PsyncOffer of(Deployment source, EventLoopGroup loops, List<NodeAddress> nodes, PsyncName name)
+    public static PsyncOffer of(ServerAccess source, List<NodeAddress> nodes, PsyncName name)
             throws InterruptedException {
         PsyncOffer worst = nodes.isEmpty() ? new PsyncOffer(Verdict.UNKNOWN, "no node answers") : OFFERED;
         for (NodeAddress node : nodes) {
             PsyncOffer offer;
             try {
-                offer = ask(source, loops, node, name);
+                offer = ask(source, node, name);
             } catch (RetryLaterException e) {
                 offer = new PsyncOffer(Verdict.UNKNOWN, String.valueOf(e.getMessage()));
             }
@@ -53,16 +50,16 @@ public record PsyncOffer(Verdict verdict, String why) {
         return worst;
     }
 
-    private static PsyncOffer ask(Deployment source, EventLoopGroup loops, NodeAddress node, PsyncName name)
+    private static PsyncOffer ask(ServerAccess source, NodeAddress node, PsyncName name)
             throws RetryLaterException, InterruptedException {
-        try (ServerProbe probe = ServerProbe.open(source, loops, node)) {
-            Reply greeted = probe.ask("REPLCONF", "capa", "psync2");
-            if (probe.ask("MULTI") instanceof Reply.Failure failure) {
+        try (ServerConnection probe = source.probe(node)) {
+            Reply greeted = probe.askOrError("REPLCONF", "capa", "psync2");
+            if (probe.askOrError("MULTI") instanceof Reply.Failure failure) {
                 return new PsyncOffer(Verdict.UNKNOWN, node + " answered MULTI with: " + failure.text());
             }
-            Reply told = probe.replies().awaitOrError(probe.replies().send(name.command("?", "-1")), PING);
+            Reply told = probe.awaitOrError(probe.send(name.command("?", "-1")), PING);
             if (told instanceof Reply.Failure failure && failure.text().contains("inside a transaction")) {
-                told = outsideTransaction(source, loops, node, name);
+                told = outsideTransaction(source, node, name);
             }
             if (told instanceof Reply.Failure failure
                     && !REACHED.matcher(failure.text()).find()) {
@@ -74,20 +71,15 @@ public record PsyncOffer(Verdict verdict, String why) {
         }
     }
 
-    private static Reply outsideTransaction(Deployment source, EventLoopGroup loops, NodeAddress node, PsyncName name)
+    private static Reply outsideTransaction(ServerAccess source, NodeAddress node, PsyncName name)
             throws RetryLaterException, InterruptedException {
-        try (ServerProbe probe = ServerProbe.open(source, loops, node)) {
-            Pipeline together = probe.pipeline();
-            together.add(PING);
-            int place = together.add(name.command("?", "none"));
-            together.add(PING);
-            return together.await().get(place);
+        try (ServerConnection probe = source.probe(node)) {
+            return probe.askAll(List.of(PING, name.command("?", "none"), PING)).get(1);
         }
     }
 
     static PsyncOffer judge(Reply.Failure failure, String why) {
-        boolean lasts = !PassingErrors.isPassing(failure)
-                && FOR_GOOD.matcher(failure.text()).find();
+        boolean lasts = !failure.isPassing() && FOR_GOOD.matcher(failure.text()).find();
         return new PsyncOffer(lasts ? Verdict.REFUSED : Verdict.UNKNOWN, why.strip());
     }
 }

@@ -2,8 +2,8 @@ package dev.lockstep.sync.internal.source;
 
 import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.rdb.RdbFormat;
-import dev.lockstep.sync.internal.server.ServerFacts;
 import dev.lockstep.topology.internal.InfoText;
+import dev.lockstep.topology.internal.ServerVersion;
 import java.util.List;
 
 /** Decides which REPLCONF commands precede PSYNC: a pure function. */
@@ -12,8 +12,6 @@ final class ReplicaHandshake {
      * again, if a hash has fields that expire. In a Redis Cluster sync must not announce a version: a replica that has one and
      * acknowledges nothing, as sync does, blocks CLUSTER SETSLOT. But a replica without the capability "eof" gets the server's own
      * file, in the server's own format. */
-
-    private static final int FIRST_THAT_CHOOSES = 900;
 
     private static final CommandWords WITHOUT_LENGTH = CommandWords.of("REPLCONF", "capa", "eof", "capa", "psync2");
     private static final CommandWords WITH_LENGTH = CommandWords.of("REPLCONF", "capa", "psync2");
@@ -27,13 +25,14 @@ final class ReplicaHandshake {
     private ReplicaHandshake() {}
 
     static List<CommandWords> of(InfoText info) {
-        int valkey = ServerFacts.line(info, "valkey_version");
-        if (valkey < FIRST_THAT_CHOOSES) {
+        ServerVersion server = ServerVersion.of(info);
+        if (!server.isValkey() || !server.atLeast(9, 0)) {
             return List.of(WITHOUT_LENGTH);
         }
-        CommandWords told = valkey >= 1000 ? WITH_MEMBER_TIMES : valkey >= 902 ? WITH_PATH_HASHES : VERSION;
+        CommandWords version =
+                server.atLeast(10, 0) ? WITH_MEMBER_TIMES : server.atLeast(9, 2) ? WITH_PATH_HASHES : VERSION;
         return "cluster".equals(info.field("server_mode")) || "cluster".equals(info.field("redis_mode"))
                 ? List.of(WITH_LENGTH)
-                : List.of(WITHOUT_LENGTH, told);
+                : List.of(WITHOUT_LENGTH, version);
     }
 }

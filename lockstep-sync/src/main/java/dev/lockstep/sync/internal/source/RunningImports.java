@@ -1,12 +1,9 @@
 package dev.lockstep.sync.internal.source;
 
 import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import java.util.HashMap;
 import java.util.List;
-import java.util.Map;
 import java.util.Set;
 
 /** Asks whether a shard imports whole slots at once, which {@code CLUSTER NODES} does not show. */
@@ -23,8 +20,8 @@ public final class RunningImports {
     /** False, too, if the primary does not know the question or refuses it. */
     public static boolean at(SourceNodes nodes, String shard) throws RetryLaterException, InterruptedException {
         for (CommandWords question : QUESTIONS) {
-            for (Reply move : Replies.elements(nodes.of(shard).askOrError(question))) {
-                if (isRunningImport(Replies.elements(move))) {
+            for (Reply move : nodes.of(shard).askOrError(question).elements()) {
+                if (isRunningImport(move)) {
                     return true;
                 }
             }
@@ -32,12 +29,8 @@ public final class RunningImports {
         return false;
     }
 
-    private static boolean isRunningImport(List<Reply> pairs) {
-        Map<String, String> fields = new HashMap<>();
-        for (int i = 0; i + 1 < pairs.size(); i += 2) {
-            fields.put(String.valueOf(Replies.text(pairs.get(i))), String.valueOf(Replies.text(pairs.get(i + 1))));
-        }
-        return "import".equalsIgnoreCase(fields.get("operation"))
-                && !ENDED.contains(fields.getOrDefault("state", "failed"));
+    private static boolean isRunningImport(Reply move) {
+        String state = move.field("state").string();
+        return "import".equalsIgnoreCase(move.field("operation").string()) && state != null && !ENDED.contains(state);
     }
 }

@@ -1,20 +1,16 @@
 package dev.lockstep.sync.internal.source;
 
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.server.ServerProbe;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
-import io.netty.channel.EventLoopGroup;
+import dev.lockstep.topology.internal.ErrorCode;
 import java.util.ArrayDeque;
-import java.util.HashMap;
 import java.util.HashSet;
-import java.util.List;
-import java.util.Map;
 import java.util.Set;
-import java.util.stream.Stream;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -28,20 +24,21 @@ final class SentinelTimeoutCheck {
 
     private static final Logger LOG = LoggerFactory.getLogger(SentinelTimeoutCheck.class);
     private static final long LEAST_MILLIS = 15_000;
+    private static final Set<ErrorCode> DENIED = Set.of(ErrorCode.NOAUTH, ErrorCode.WRONGPASS, ErrorCode.NOPERM);
 
     private final Deployment deployment;
-    private final Deployment sentinels;
+    private final ServerAccess sentinels;
     private final String name;
-    private final EventLoopGroup loops;
+
     private final ArrayDeque<NodeAddress> left = new ArrayDeque<>();
     private final Set<NodeAddress> met = new HashSet<>();
     private boolean told;
 
-    private SentinelTimeoutCheck(Deployment deployment, EventLoopGroup loops) {
-        this.deployment = deployment;
-        this.loops = loops;
+    private SentinelTimeoutCheck(ServerAccess source) {
+        this.deployment = source.deployment();
         this.name = String.valueOf(deployment.primaryName());
-        this.sentinels = deployment.sentinelAsServer(deployment.seeds().get(0));
+        this.sentinels = source.loggingInAs(
+                deployment.sentinelAsServer(deployment.seeds().get(0)));
     }
 
     /**
@@ -49,9 +46,9 @@ final class SentinelTimeoutCheck {
      *
      * @throws OperatorNeededException if one would fail over, or that cannot be found out
      */
-    static void check(Deployment source, EventLoopGroup loops) throws InterruptedException {
-        if (source.mode() == Deployment.Mode.SENTINEL) {
-            new SentinelTimeoutCheck(source, loops).checkAll();
+    static void check(ServerAccess source) throws InterruptedException {
+        if (source.deployment().mode() == Deployment.Mode.SENTINEL) {
+            new SentinelTimeoutCheck(source).checkAll();
         }
     }
 
@@ -59,11 +56,11 @@ final class SentinelTimeoutCheck {
         deployment.seeds().forEach(this::meet);
         while (!left.isEmpty()) {
             NodeAddress sentinel = left.remove();
-            try (ServerProbe probe = ServerProbe.open(sentinels, loops, sentinel)) {
+            try (ServerConnection probe = sentinels.probe(sentinel)) {
                 check(probe);
             } catch (RetryLaterException e) {
                 String why = String.valueOf(e.getMessage());
-                if (Stream.of("NOAUTH", "WRONGPASS", "NOPERM").anyMatch(why::contains)) {
+                if (DENIED.contains(e.code())) {
                     throw new OperatorNeededException("Sentinel " + sentinel
                             + " does not report after how long it would replace a primary whose writes are"
                             + " paused: " + why
@@ -87,8 +84,8 @@ final class SentinelTimeoutCheck {
         }
     }
 
-    private void check(ServerProbe sentinel) throws RetryLaterException, InterruptedException {
-        String millis = fields(ask(sentinel, "MASTER")).get("down-after-milliseconds");
+    private void check(ServerConnection sentinel) throws RetryLaterException, InterruptedException {
+        String millis = ask(sentinel, "MASTER").field("down-after-milliseconds").string();
         if (millis == null) {
             throw new RetryLaterException("its answer does not say");
         }
@@ -100,30 +97,20 @@ final class SentinelTimeoutCheck {
                     + ". Set it on each sentinel first, and back later: SENTINEL SET " + name
                     + " down-after-milliseconds 30000");
         }
-        for (Reply other : Replies.elements(ask(sentinel, "SENTINELS"))) {
-            Map<String, String> fields = fields(other);
-            String host = fields.get("ip");
-            String port = fields.get("port");
+        for (Reply other : ask(sentinel, "SENTINELS").elements()) {
+            String host = other.field("ip").string();
+            String port = other.field("port").string();
             if (host != null && !host.isEmpty() && port != null && !port.equals("0")) {
                 meet(deployment.addressTranslation().apply(new NodeAddress(host, Integer.parseInt(port))));
             }
         }
     }
 
-    private Reply ask(ServerProbe sentinel, String what) throws RetryLaterException, InterruptedException {
-        Reply reply = sentinel.ask("SENTINEL", what, name);
+    private Reply ask(ServerConnection sentinel, String what) throws RetryLaterException, InterruptedException {
+        Reply reply = sentinel.askOrError("SENTINEL", what, name);
         if (reply instanceof Reply.Failure failure) {
-            throw new RetryLaterException("it answered SENTINEL " + what + " with: " + failure.text());
+            throw new RetryLaterException("it answered SENTINEL " + what + " with: " + failure.text(), failure.code());
         }
         return reply;
-    }
-
-    private static Map<String, String> fields(Reply reply) {
-        Map<String, String> fields = new HashMap<>();
-        List<Reply> words = Replies.elements(reply);
-        for (int i = 0; i + 1 < words.size(); i += 2) {
-            fields.put(String.valueOf(Replies.text(words.get(i))), String.valueOf(Replies.text(words.get(i + 1))));
-        }
-        return fields;
     }
 }

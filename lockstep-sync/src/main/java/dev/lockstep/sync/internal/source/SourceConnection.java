@@ -1,7 +1,6 @@
 package dev.lockstep.sync.internal.source;
 
 import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
 import dev.lockstep.sync.internal.server.ServerLink;
 import dev.lockstep.sync.internal.spool.Generation;
@@ -130,7 +129,7 @@ final class SourceConnection implements ServerLink.Listener, PsyncDecoder.Intake
     /** See {@link ReplicaHandshake} for why it depends on the server. */
     private void capabilities() {
         link().ask(CommandWords.of("INFO"), reply -> {
-            InfoText info = Replies.info(reply);
+            InfoText info = reply.info();
             saveFailed = "err".equals(info.field("rdb_last_bgsave_status"));
             greet(ReplicaHandshake.of(info));
         });
@@ -142,7 +141,7 @@ final class SourceConnection implements ServerLink.Listener, PsyncDecoder.Intake
         }
         if (words.isEmpty()) {
             link().ask(CommandWords.of("INFO", "replication"), reply -> {
-                server = Replies.replication(reply);
+                server = reply.replication();
                 psync();
             });
         } else {

@@ -3,11 +3,9 @@ package dev.lockstep.sync.internal.source;
 import static dev.lockstep.sync.internal.command.Resp.ascii;
 
 import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.server.ExpiryTimes;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.server.ServerLink;
-import dev.lockstep.sync.internal.server.ServerLinkOpener;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.server.SlotView;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
@@ -16,14 +14,10 @@ import dev.lockstep.topology.Node;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.Shard;
-import dev.lockstep.topology.TopologyWatcher;
 import java.time.Duration;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.concurrent.CompletableFuture;
-import java.util.function.Function;
-import org.jspecify.annotations.Nullable;
 
 /** Sends questions to the primaries of a source. Connects on first use, even after {@link #close}. Confined to one thread. */
 public final class SourceNodes implements AutoCloseable {
@@ -33,16 +27,16 @@ public final class SourceNodes implements AutoCloseable {
     /** A primary's slots, and its position at the same moment. */
     public record Seen(SlotView slots, Position position) {}
 
-    private final TopologyWatcher source;
-    private final Function<NodeAddress, CompletableFuture<ServerLink>> connect;
-    private final Duration patience;
-    private final Map<NodeAddress, ServerLink> connected = new HashMap<>();
+    private final ServerAccess source;
+    private final String connectionName;
+    private final Duration timeout;
+    private final Map<NodeAddress, ServerConnection> connected = new HashMap<>();
 
-    public SourceNodes(
-            TopologyWatcher source, Function<NodeAddress, CompletableFuture<ServerLink>> connect, Duration patience) {
+    /** @param timeout for a connection, and for each reply */
+    public SourceNodes(ServerAccess source, String connectionName, Duration timeout) {
         this.source = source;
-        this.connect = connect;
-        this.patience = patience;
+        this.connectionName = connectionName;
+        this.timeout = timeout;
     }
 
     /**
@@ -52,19 +46,19 @@ public final class SourceNodes implements AutoCloseable {
      * @throws SlotsMovedException if there is no such shard any more
      */
     public Seen view(String shard) throws RetryLaterException, InterruptedException {
-        Replies node = ofCluster(shard);
+        ServerConnection node = ofCluster(shard);
         node.send(CommandWords.of("MULTI"));
         node.send(CommandWords.of("CLUSTER", "NODES"));
         node.send(CommandWords.of("INFO", "replication"));
-        List<Reply> told = Replies.elements(node.ask(CommandWords.of("EXEC")));
+        List<Reply> told = node.ask("EXEC").elements();
         if (told.size() != 2) {
             throw new OperatorNeededException("The primary of source shard " + shard
                     + " does not answer CLUSTER NODES and INFO in a transaction. Grant the user of the"
                     + " source +multi, +exec, +info and +cluster|nodes");
         }
         try {
-            SlotView slots = SlotView.parse(String.valueOf(Replies.text(told.get(0))));
-            Position position = Replies.ofPrimary(told.get(1));
+            SlotView slots = SlotView.parse(String.valueOf(told.get(0).string()));
+            Position position = told.get(1).primaryPosition();
             if (!slots.isPrimary() || position == null) {
                 throw new RetryLaterException("source shard " + shard + " changes its primary");
             }
@@ -79,7 +73,7 @@ public final class SourceNodes implements AutoCloseable {
     public boolean has(String shard, byte[] key) throws RetryLaterException, InterruptedException {
         Reply told = ofCluster(shard).askOrError(CommandWords.of(EXISTS, key));
         if (told instanceof Reply.Failure failure) {
-            if (failure.is("ASK") || failure.is("MOVED")) {
+            if (failure.code().isRedirect()) {
                 return false; // the node lacks the key, or its whole slot
             }
             throw new RetryLaterException("source shard " + shard + " answered EXISTS with: " + failure.text());
@@ -87,8 +81,8 @@ public final class SourceNodes implements AutoCloseable {
         return told instanceof Reply.Count count && count.value() > 0;
     }
 
-    private Replies ofCluster(String shard) throws RetryLaterException, InterruptedException {
-        if (source.current().shards().stream().noneMatch(known -> known.name().equals(shard))) {
+    private ServerConnection ofCluster(String shard) throws RetryLaterException, InterruptedException {
+        if (source.shard(shard) == null) {
             throw new SlotsMovedException("source shard " + shard + " is not there any more");
         }
         return of(shard);
@@ -99,32 +93,28 @@ public final class SourceNodes implements AutoCloseable {
      *
      * @throws RetryLaterException if it cannot be connected to, or no primary is known
      */
-    Replies of(String shard) throws RetryLaterException, InterruptedException {
-        Node primary = primary(shard);
-        if (primary == null) {
-            throw new RetryLaterException("source shard " + shard + " has no primary that answers");
+    ServerConnection of(String name) throws RetryLaterException, InterruptedException {
+        Shard shard = source.shard(name);
+        Node primary = shard == null ? null : shard.primary();
+        if (primary == null || !primary.reachable()) {
+            throw new RetryLaterException("source shard " + name + " has no primary that answers");
         }
-        ServerLink link = connected.get(primary.address());
-        if (link == null || link.isLost()) {
-            link = ServerLinkOpener.await(connect.apply(primary.address()), primary.address(), patience);
-            link.useExpiries(ExpiryTimes.of(primary.version()));
-            connected.put(primary.address(), link);
-        }
-        return new Replies(link, patience);
+        return of(primary);
     }
 
-    private @Nullable Node primary(String name) {
-        return source.current().shards().stream()
-                .filter(shard -> shard.name().equals(name))
-                .map(Shard::primary)
-                .filter(node -> node != null && node.reachable())
-                .findFirst()
-                .orElse(null);
+    /** The connection to a node. It replaces one that is lost. */
+    public ServerConnection of(Node node) throws RetryLaterException, InterruptedException {
+        ServerConnection connection = connected.get(node.address());
+        if (connection == null || connection.isLost()) {
+            connection = source.connect(node, connectionName, timeout);
+            connected.put(node.address(), connection);
+        }
+        return connection;
     }
 
     @Override
     public void close() {
-        connected.values().forEach(ServerLink::close);
+        connected.values().forEach(ServerConnection::close);
         connected.clear();
     }
 }

@@ -1,17 +1,15 @@
 package dev.lockstep.sync.internal.source;
 
 import dev.lockstep.sync.internal.command.CommandWords;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
-import dev.lockstep.sync.internal.server.ServerProbe;
+import dev.lockstep.sync.internal.server.ServerAccess;
+import dev.lockstep.sync.internal.server.ServerConnection;
+import dev.lockstep.sync.internal.server.Shards;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
-import dev.lockstep.topology.Deployment;
 import dev.lockstep.topology.NodeAddress;
 import dev.lockstep.topology.Position;
 import dev.lockstep.topology.Shard;
-import dev.lockstep.topology.TopologyWatcher;
-import io.netty.channel.EventLoopGroup;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.List;
@@ -46,19 +44,18 @@ public final class SourcePause implements AutoCloseable {
 
     private static final class Paused {
         final Shard shard;
-        final ServerProbe probe;
+        final ServerConnection probe;
         long since;
 
-        Paused(Shard shard, ServerProbe probe) {
+        Paused(Shard shard, ServerConnection probe) {
             this.shard = shard;
             this.probe = probe;
         }
     }
 
-    private final Deployment deployment;
+    private final ServerAccess source;
     private final boolean pauses;
-    private final TopologyWatcher watcher;
-    private final EventLoopGroup loops;
+
     private final LongSupplier clock;
     private final List<Paused> nodes = new ArrayList<>();
     private final List<PausedAt> stands = new ArrayList<>();
@@ -73,12 +70,9 @@ public final class SourcePause implements AutoCloseable {
      * @param pauses false if the user has stopped the writes; it then only watches that the primaries stay the same
      * @param clock monotonic nanoseconds
      */
-    public SourcePause(
-            Deployment deployment, boolean pauses, TopologyWatcher watcher, EventLoopGroup loops, LongSupplier clock) {
+    public SourcePause(ServerAccess source, boolean pauses, LongSupplier clock) {
         this.pauses = pauses;
-        this.deployment = deployment;
-        this.watcher = watcher;
-        this.loops = loops;
+        this.source = source;
         this.clock = clock;
         thread.setDaemon(true);
     }
@@ -86,7 +80,7 @@ public final class SourcePause implements AutoCloseable {
     /** @throws OperatorNeededException if the sentinels would replace a paused primary */
     public void checkSentinels() throws InterruptedException {
         if (pauses) {
-            SentinelTimeoutCheck.check(deployment, loops);
+            SentinelTimeoutCheck.check(source);
         }
     }
 
@@ -102,13 +96,8 @@ public final class SourcePause implements AutoCloseable {
         nodes.forEach(paused -> paused.probe.close());
         nodes.clear();
         try {
-            for (Shard shard : owners()) {
-                if (shard.primary() == null) {
-                    throw new RetryLaterException("shard " + shard.name() + " has no primary");
-                }
-                ServerProbe probe = ServerProbe.open(
-                        deployment, PATIENCE, loops, shard.primary().address());
-                nodes.add(new Paused(shard, probe));
+            for (Shard shard : source.shardsWithSlots()) {
+                nodes.add(new Paused(shard, source.probe(Shards.primary(shard).address(), PATIENCE)));
             }
         } catch (RetryLaterException e) {
             throw notPaused(e);
@@ -145,7 +134,7 @@ public final class SourcePause implements AutoCloseable {
     private boolean allAnswer() throws InterruptedException {
         try {
             for (Paused paused : nodes) {
-                paused.probe.ask("PING");
+                paused.probe.askOrError("PING");
             }
             return true;
         } catch (RetryLaterException e) {
@@ -154,7 +143,7 @@ public final class SourcePause implements AutoCloseable {
     }
 
     private boolean hasSameOwners() {
-        List<Shard> owners = owners();
+        List<Shard> owners = source.shardsWithSlots();
         return owners.size() == nodes.size() && nodes.stream().allMatch(paused -> isOwner(paused, owners));
     }
 
@@ -163,12 +152,6 @@ public final class SourcePause implements AutoCloseable {
                 .anyMatch(shard -> shard.slots().equals(paused.shard.slots())
                         && shard.primary() != null
                         && shard.primary().address().equals(paused.probe.node()));
-    }
-
-    private List<Shard> owners() {
-        return watcher.current().shards().stream()
-                .filter(shard -> !shard.slots().isEmpty())
-                .toList();
     }
 
     /** Pauses the primaries, or renews the pause. A shorter time does not end a longer one. */
@@ -182,7 +165,7 @@ public final class SourcePause implements AutoCloseable {
         List<CompletableFuture<Reply>> asked = sendAll(command);
         for (int i = 0; i < nodes.size(); i++) {
             Paused paused = nodes.get(i);
-            Reply reply = paused.probe.replies().awaitOrError(asked.get(i), command);
+            Reply reply = paused.probe.awaitOrError(asked.get(i), command);
             if (!(reply instanceof Reply.Status)) {
                 String why = reply instanceof Reply.Failure failure ? failure.text() : String.valueOf(reply);
                 throw new OperatorNeededException(
@@ -202,7 +185,7 @@ public final class SourcePause implements AutoCloseable {
         List<PausedAt> told = new ArrayList<>();
         for (int i = 0; i < nodes.size(); i++) {
             Paused paused = nodes.get(i);
-            Position position = Replies.ofPrimary(paused.probe.replies().awaitOrError(asked.get(i), STAND));
+            Position position = paused.probe.awaitOrError(asked.get(i), STAND).primaryPosition();
             if (position == null) {
                 throw new RetryLaterException(paused.probe.node() + " is no longer a primary");
             }
@@ -212,9 +195,7 @@ public final class SourcePause implements AutoCloseable {
     }
 
     private List<CompletableFuture<Reply>> sendAll(CommandWords command) {
-        return nodes.stream()
-                .map(paused -> paused.probe.replies().send(command))
-                .toList();
+        return nodes.stream().map(paused -> paused.probe.send(command)).toList();
     }
 
     private void renew() {
@@ -238,7 +219,7 @@ public final class SourcePause implements AutoCloseable {
                 throw new RetryLaterException(told.get(i).node() + " has begun another history");
             }
         }
-        List<Shard> owners = owners();
+        List<Shard> owners = source.shardsWithSlots();
         if (owners.size() != nodes.size()) {
             throw new RetryLaterException("the source has other shards now");
         }
@@ -327,10 +308,10 @@ public final class SourcePause implements AutoCloseable {
         boolean interrupted = false;
         List<CompletableFuture<Reply>> asked = sendAll(UNPAUSE);
         for (int i = 0; i < nodes.size(); i++) {
-            ServerProbe probe = nodes.get(i).probe;
+            ServerConnection probe = nodes.get(i).probe;
             try {
                 try {
-                    probe.replies().awaitOrError(asked.get(i), UNPAUSE);
+                    probe.awaitOrError(asked.get(i), UNPAUSE);
                 } catch (RetryLaterException e) {
                     unpauseByNewLink(probe.node());
                 }
@@ -342,8 +323,8 @@ public final class SourcePause implements AutoCloseable {
     }
 
     private void unpauseByNewLink(NodeAddress node) throws InterruptedException {
-        try (ServerProbe probe = ServerProbe.open(deployment, PATIENCE, loops, node)) {
-            probe.ask(UNPAUSE);
+        try (ServerConnection probe = source.probe(node, PATIENCE)) {
+            probe.askOrError(UNPAUSE);
         } catch (RetryLaterException e) {
             LOG.info("{} takes writes again by itself, in {} s at the most", node, longest / 1_000);
         }

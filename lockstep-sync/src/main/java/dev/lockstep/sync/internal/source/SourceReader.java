@@ -6,13 +6,12 @@ import dev.lockstep.sync.internal.command.CommandWords;
 import dev.lockstep.sync.internal.command.Selection;
 import dev.lockstep.sync.internal.key.DatabaseKey;
 import dev.lockstep.sync.internal.server.ExpiryTimes;
-import dev.lockstep.sync.internal.server.Replies;
 import dev.lockstep.sync.internal.server.Reply;
+import dev.lockstep.sync.internal.server.ServerConnection;
 import dev.lockstep.sync.internal.trouble.DivergenceException;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.sync.internal.trouble.RetryLaterException;
 import dev.lockstep.topology.Position;
-import dev.lockstep.topology.internal.InfoText;
 import dev.lockstep.topology.internal.Keyspace;
 import java.nio.ByteBuffer;
 import java.util.ArrayList;
@@ -53,7 +52,7 @@ public final class SourceReader implements AutoCloseable {
      * @throws DivergenceException if it cannot: a value is too large, or the source does not allow it
      */
     public List<Value> read(List<DatabaseKey> keys) throws RetryLaterException, InterruptedException {
-        Replies node = nodes.of(shard);
+        ServerConnection node = nodes.of(shard);
         boolean done = false;
         try {
             List<DatabaseKey> some = fitting(node, keys);
@@ -107,7 +106,7 @@ public final class SourceReader implements AutoCloseable {
 
     /** Whether a hash has none of these fields now, or is not there at all; false if the user may not ask. */
     public boolean lacks(DatabaseKey key, Set<ByteBuffer> fields) throws RetryLaterException, InterruptedException {
-        Replies node = nodes.of(shard);
+        ServerConnection node = nodes.of(shard);
         List<byte[]> words = new ArrayList<>(List.of(ascii("HMGET"), key.bytes()));
         for (ByteBuffer field : fields) {
             byte[] name = new byte[field.remaining()];
@@ -129,7 +128,7 @@ public final class SourceReader implements AutoCloseable {
     }
 
     /** The keys that fit into memory together. */
-    private static List<DatabaseKey> fitting(Replies node, List<DatabaseKey> keys)
+    private static List<DatabaseKey> fitting(ServerConnection node, List<DatabaseKey> keys)
             throws RetryLaterException, InterruptedException {
         List<CompletableFuture<Reply>> sizes = new ArrayList<>();
         int database = 0;
@@ -146,7 +145,8 @@ public final class SourceReader implements AutoCloseable {
         List<DatabaseKey> some = new ArrayList<>();
         long sum = 0;
         for (int i = 0; i < keys.size(); i++) {
-            long size = Replies.number(node.await(sizes.get(i), CommandWords.of("MEMORY", "USAGE")), 0);
+            long size =
+                    node.await(sizes.get(i), CommandWords.of("MEMORY", "USAGE")).number(0);
             if (size > MOST_BYTES) {
                 throw new DivergenceException("the " + keys.get(i) + " has " + size + " bytes, more than the "
                         + MOST_BYTES + " up to which a key is copied by itself");
@@ -176,18 +176,17 @@ public final class SourceReader implements AutoCloseable {
 
     /** The id of the primary's process, which is new at each start; null if the server does not report it. */
     public @Nullable String runId() throws RetryLaterException, InterruptedException {
-        String id = Replies.info(ask(CommandWords.of("INFO", "server"))).field("run_id");
+        String id = ask(CommandWords.of("INFO", "server")).info().field("run_id");
         return id == null || id.isEmpty() ? null : id;
     }
 
     /** How many keys the shard has now, in all databases. */
     public long keys() throws RetryLaterException, InterruptedException {
-        InfoText info = Replies.info(nodes.of(shard).ask(CommandWords.of("INFO", "keyspace")));
-        return Keyspace.of(info).stream().mapToLong(Keyspace::keys).sum();
+        return nodes.of(shard).keyspace().stream().mapToLong(Keyspace::keys).sum();
     }
 
     private static Value value(DatabaseKey key, Reply reply, ExpiryTimes expiries) throws RetryLaterException {
-        List<Reply> told = Replies.elements(reply);
+        List<Reply> told = reply.elements();
         for (Reply each : told) {
             if (each instanceof Reply.Failure failure) {
                 throw new OperatorNeededException("it answered with " + failure.text());
@@ -200,14 +199,14 @@ public final class SourceReader implements AutoCloseable {
         Position position = positionIn(told.get(2));
         return new Value(
                 key,
-                Replies.bytes(told.get(0)),
+                told.get(0).bytes(),
                 Math.max(-1, expiries.of(told.get(1), expected == 4 ? ExpiryTimes.millis(told.get(3)) : 0)),
                 position.history(),
                 position.offset());
     }
 
     private static Position positionIn(Reply info) throws RetryLaterException {
-        Position position = Replies.ofPrimary(info);
+        Position position = info.primaryPosition();
         if (position == null) {
             throw new RetryLaterException("the source shard has another primary");
         }

@@ -7,7 +7,7 @@ import org.jspecify.annotations.Nullable;
  * see it as a {@code SyncException}.
  */
 public sealed class OperatorNeededException extends RuntimeException
-        permits SourceLostDataException, StreamStopsException {
+        permits ErrorReplyException, SourceLostDataException, StreamStopsException {
 
     private final String reason;
 

@@ -1,29 +1,56 @@
 package dev.lockstep.sync.internal.trouble;
 
 import dev.lockstep.topology.internal.Causes;
+import dev.lockstep.topology.internal.ErrorCode;
 import java.util.concurrent.ExecutionException;
 
 /** A failure that may pass, such as a failover: the work in progress ends, and resumes from the target's records. */
 public final class RetryLaterException extends Exception {
 
-    private final boolean unanswered;
-
-    public RetryLaterException(String why) {
-        this(why, false);
+    private enum Kind {
+        UNANSWERED,
+        SLOTS_MOVING,
+        OTHER
     }
 
-    private RetryLaterException(String why, boolean unanswered) {
+    private final Kind kind;
+    private final ErrorCode code;
+
+    public RetryLaterException(String why) {
+        this(why, ErrorCode.OTHER);
+    }
+
+    /** @param code of the server's error reply */
+    public RetryLaterException(String why, ErrorCode code) {
+        this(why, code.isRedirect() || code == ErrorCode.TRYAGAIN ? Kind.SLOTS_MOVING : Kind.OTHER, code);
+    }
+
+    private RetryLaterException(String why, Kind kind, ErrorCode code) {
         super(why);
-        this.unanswered = unanswered;
+        this.kind = kind;
+        this.code = code;
     }
 
     /** Reports a pipeline that ended in silence or with its connection, so that the server gave no reason. */
     public static RetryLaterException unanswered(String why) {
-        return new RetryLaterException(why, true);
+        return new RetryLaterException(why, Kind.UNANSWERED, ErrorCode.OTHER);
+    }
+
+    public static RetryLaterException slotsMoving(String why) {
+        return new RetryLaterException(why, Kind.SLOTS_MOVING, ErrorCode.OTHER);
     }
 
     public boolean isUnanswered() {
-        return unanswered;
+        return kind == Kind.UNANSWERED;
+    }
+
+    public boolean areSlotsMoving() {
+        return kind == Kind.SLOTS_MOVING;
+    }
+
+    /** {@link ErrorCode#OTHER} unless an error reply of a server caused it. */
+    public ErrorCode code() {
+        return code;
     }
 
     /** Reports that the copy waits, because it would empty the target. */
@@ -37,7 +64,9 @@ public final class RetryLaterException extends Exception {
     /** Reports the failure of a future. */
     public static RetryLaterException of(ExecutionException failure) {
         Throwable cause = failure.getCause();
-        return new RetryLaterException(causes(cause == null ? failure : cause));
+        return new RetryLaterException(
+                causes(cause == null ? failure : cause),
+                ErrorCode.of(cause instanceof ErrorReplyException reply ? reply.error() : null));
     }
 
     /** Joins the messages of an exception and its causes. */

@@ -5,14 +5,11 @@ import static org.assertj.core.api.Assertions.assertThat;
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
 import dev.lockstep.local.LocalServer;
-import dev.lockstep.sync.internal.server.ServerLinkOpener;
-import dev.lockstep.sync.internal.source.Received;
+import dev.lockstep.sync.internal.server.ServerAccess;
 import dev.lockstep.topology.Deployment;
-import io.netty.channel.EventLoopGroup;
+import dev.lockstep.topology.NetworkThreads;
 import java.util.Collection;
-import java.util.List;
 import java.util.concurrent.Callable;
-import java.util.concurrent.TimeUnit;
 import org.junit.jupiter.api.Tag;
 import org.junit.jupiter.api.Test;
 
@@ -22,12 +19,12 @@ class WriteCountsIT {
 
     @Test
     void writesCountAlsoWithinScriptsAndReadsDoNot() throws Exception {
-        EventLoopGroup loops = ServerLinkOpener.loops("counts", 1);
-        try (LocalDeployment source = LocalRedis.standalone().start()) {
+
+        try (LocalDeployment source = LocalRedis.standalone().start();
+                NetworkThreads threads = NetworkThreads.start();
+                ServerAccess access = ServerAccess.open(Deployment.parse(source.uri()), threads, "counts")) {
             LocalServer server = source.primary();
-            Callable<Collection<Long>> counts =
-                    () -> WriteCounts.of(Deployment.parse(source.uri()), loops, List.of(Received.at(server)))
-                            .values();
+            Callable<Collection<Long>> counts = () -> WriteCounts.of(access).values();
             server.command("SET", "a", "1");
             server.command("DUMP", "a");
             server.command("EVAL", "return redis.call('GET','a')", "0");
@@ -38,8 +35,6 @@ class WriteCountsIT {
 
             server.command("ACL", "SETUSER", "default", "-command");
             assertThat(counts.call()).containsExactly(3L);
-        } finally {
-            loops.shutdownGracefully(0, 2, TimeUnit.SECONDS).syncUninterruptibly();
         }
     }
 }

@@ -9,18 +9,14 @@ import dev.lockstep.local.LocalServer;
 import dev.lockstep.sync.internal.source.Received;
 import dev.lockstep.sync.internal.trouble.OperatorNeededException;
 import dev.lockstep.topology.Deployment;
-import io.netty.channel.EventLoopGroup;
+import dev.lockstep.topology.NetworkThreads;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.concurrent.TimeUnit;
-import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.Test;
 
 /** What a real server tells on a feed, and how a feed ends. */
 class ChangeFeedIT {
-
-    private static final EventLoopGroup LOOPS = ServerLinkOpener.loops("feed", 1);
 
     private final List<String> news = new CopyOnWriteArrayList<>();
     private final ChangeFeed.Listener listener = new ChangeFeed.Listener() {
@@ -40,22 +36,19 @@ class ChangeFeedIT {
         }
     };
 
-    @AfterAll
-    static void end() {
-        LOOPS.shutdownGracefully(0, 2, TimeUnit.SECONDS).syncUninterruptibly();
-    }
-
     @Test
     void trackingTellsEachChangeBeforeTheFenceAndItsEndOnce() throws Exception {
         try (LocalDeployment servers =
-                LocalRedis.standalone().password("secret").start()) {
+                        LocalRedis.standalone().password("secret").start();
+                NetworkThreads threads = NetworkThreads.start();
+                ServerAccess access = ServerAccess.open(Deployment.parse(servers.uri()), threads, "feed")) {
             LocalServer server = servers.primary();
-            Deployment deployment = Deployment.parse(servers.uri());
-            ChangeFeed closed = ChangeFeed.tracking(deployment, LOOPS, Received.at(server), listener);
+
+            ChangeFeed closed = ChangeFeed.tracking(access, Received.at(server), listener);
             closed.close();
             assertThatThrownBy(() -> closed.fence().join()).hasMessageContaining("No answer from");
 
-            ChangeFeed feed = ChangeFeed.tracking(deployment, LOOPS, Received.at(server), listener);
+            ChangeFeed feed = ChangeFeed.tracking(access, Received.at(server), listener);
             server.command("SET", "a", "1");
             server.command("FLUSHALL");
             server.command("RPUSH", "b", "1");
@@ -63,7 +56,7 @@ class ChangeFeedIT {
             assertThat(news).containsExactly("a", "everything", "b");
 
             server.command("ACL", "SETUSER", "default", "-client");
-            assertThatThrownBy(() -> ChangeFeed.tracking(deployment, LOOPS, Received.at(server), listener))
+            assertThatThrownBy(() -> ChangeFeed.tracking(access, Received.at(server), listener))
                     .isInstanceOf(OperatorNeededException.class)
                     .hasMessageContaining("NOPERM");
 

@@ -1,0 +1,49 @@
+package dev.lockstep.sync.internal.server;
+
+import static dev.lockstep.sync.internal.command.Resp.ascii;
+
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.trouble.OperatorNeededException;
+import dev.lockstep.topology.NodeAddress;
+import java.util.List;
+import java.util.Objects;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * One reply to {@code SCAN}.
+ *
+ * @param cursor from which the next page is asked for
+ */
+public record ScanPage(String cursor, List<byte[]> keys) {
+
+    /** The cursor of the first page. */
+    public static final String START = "0";
+
+    /** @param match the pattern of the keys; null for all */
+    public static CommandWords command(String cursor, int count, byte @Nullable [] match) {
+        byte[] pageSize = ascii(Integer.toString(count));
+        return match == null
+                ? CommandWords.of(ascii("SCAN"), ascii(cursor), ascii("COUNT"), pageSize)
+                : CommandWords.of(ascii("SCAN"), ascii(cursor), ascii("COUNT"), pageSize, ascii("MATCH"), match);
+    }
+
+    /** @throws OperatorNeededException if the reply has no cursor */
+    public static ScanPage of(Reply reply, NodeAddress node) {
+        List<Reply> parts = reply.elements();
+        String cursor = parts.size() == 2 ? parts.get(0).string() : null;
+        if (cursor == null) {
+            throw new OperatorNeededException(node
+                    + " answered SCAN without a cursor; expected a cursor and keys. Is it a Redis or Valkey server?");
+        }
+        return new ScanPage(
+                cursor,
+                parts.get(1).elements().stream()
+                        .map(Reply::bytes)
+                        .filter(Objects::nonNull)
+                        .toList());
+    }
+
+    public boolean isLast() {
+        return cursor.equals(START);
+    }
+}

@@ -1,0 +1,196 @@
+package dev.lockstep.sync.internal.server;
+
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.Deployment;
+import dev.lockstep.topology.NetworkThreads;
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Shard;
+import dev.lockstep.topology.Topology;
+import dev.lockstep.topology.TopologyWatcher;
+import dev.lockstep.topology.internal.ServerVersion;
+import io.netty.channel.EventLoop;
+import io.netty.channel.EventLoopGroup;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.jspecify.annotations.Nullable;
+
+/** The way to the servers of one deployment: its topology, and connections to its nodes, all on one event loop. Thread-safe. */
+public final class ServerAccess implements AutoCloseable {
+
+    /** What {@code CLIENT LIST} shows for a connection that only asks questions. */
+    public static final String PROBE = "lockstep-preflight";
+
+    /** What it shows for one that reads values of a source. */
+    public static final String READER = "lockstep-source-reader";
+
+    /** What a caller wants to know from one server. */
+    @FunctionalInterface
+    public interface Question<T> {
+        T askOf(ServerConnection server) throws RetryLaterException, InterruptedException;
+    }
+
+    private final Deployment deployment;
+    private final TopologyWatcher watcher;
+    private final EventLoop loop;
+    private final Runnable closer;
+
+    private ServerAccess(Deployment deployment, TopologyWatcher watcher, EventLoop loop, Runnable closer) {
+        this.deployment = deployment;
+        this.watcher = watcher;
+        this.loop = loop;
+        this.closer = closer;
+    }
+
+    /**
+     * @param threads for the topology; the caller closes them
+     * @param threadName of the event loop
+     * @throws dev.lockstep.topology.TopologyException if the deployment cannot be reached
+     */
+    public static ServerAccess open(Deployment deployment, NetworkThreads threads, String threadName) {
+        TopologyWatcher watcher = TopologyWatcher.open(deployment, threads.resources());
+        return onNewLoop(deployment, watcher, threadName, watcher::close);
+    }
+
+    /** Another access with the same topology, whose event loop neither delays this one's nor is delayed by it. The caller closes it. */
+    public ServerAccess withOwnLoop(String threadName) {
+        return onNewLoop(deployment, watcher, threadName, () -> {});
+    }
+
+    private static ServerAccess onNewLoop(
+            Deployment deployment, TopologyWatcher watcher, String threadName, Runnable alsoClose) {
+        EventLoopGroup loops = ServerLinkOpener.loops(threadName, 1);
+        return new ServerAccess(deployment, watcher, loops.next(), () -> {
+            loops.shutdownGracefully(0, 1, TimeUnit.SECONDS);
+            alsoClose.run();
+        });
+    }
+
+    /** This access with the credentials, TLS settings and timeouts of another URI. It ends with this one. */
+    public ServerAccess loggingInAs(Deployment other) {
+        return new ServerAccess(other, watcher, loop, () -> {});
+    }
+
+    public Deployment deployment() {
+        return deployment;
+    }
+
+    /** Whether keys belong to slots. If not, all keys count as slot 0, and there may be several databases. */
+    public boolean isSharded() {
+        return deployment.mode() == Deployment.Mode.CLUSTER;
+    }
+
+    public Topology topology() {
+        return watcher.current();
+    }
+
+    /** The shards as they are now. Some may have no slots yet. */
+    public List<Shard> shards() {
+        return topology().shards();
+    }
+
+    /** The shards that own slots, that of the first slot first. */
+    public List<Shard> shardsWithSlots() {
+        return shards().stream().filter(shard -> !shard.slots().isEmpty()).toList();
+    }
+
+    /** Null if the deployment has no such shard any more. */
+    public @Nullable Shard shard(String name) {
+        return shards().stream()
+                .filter(shard -> shard.name().equals(name))
+                .findFirst()
+                .orElse(null);
+    }
+
+    /** The primaries of {@link #shardsWithSlots}. */
+    public List<NodeAddress> primaries() throws RetryLaterException {
+        List<NodeAddress> primaries = new ArrayList<>();
+        for (Shard shard : shardsWithSlots()) {
+            primaries.add(Shards.primary(shard).address());
+        }
+        return primaries;
+    }
+
+    /** Makes the topology check a node again. */
+    public void suspect(NodeAddress node, String why) {
+        watcher.suspect(node, why);
+    }
+
+    /** Connects to a node for a few questions. */
+    public ServerConnection probe(NodeAddress node) throws RetryLaterException, InterruptedException {
+        return probe(node, deployment.timeout());
+    }
+
+    /** @param timeout for the connection, and for each reply */
+    public ServerConnection probe(NodeAddress node, Duration timeout) throws RetryLaterException, InterruptedException {
+        return new ServerConnection(await(link(node, PROBE, why -> {}), node, timeout), timeout);
+    }
+
+    /** Asks these nodes one after another, each on a new connection. */
+    public <T> List<T> askEach(List<NodeAddress> nodes, Question<T> question)
+            throws RetryLaterException, InterruptedException {
+        List<T> answers = new ArrayList<>();
+        for (NodeAddress node : nodes) {
+            try (ServerConnection server = probe(node)) {
+                answers.add(question.askOf(server));
+            }
+        }
+        return answers;
+    }
+
+    /**
+     * As {@link #probe}, for a connection that can also read expiry times.
+     *
+     * @param name what {@code CLIENT LIST} shall show
+     */
+    public ServerConnection connect(Node node, String name, Duration timeout)
+            throws RetryLaterException, InterruptedException {
+        ServerLink link = await(link(node.address(), name, why -> {}), node.address(), timeout);
+        link.useExpiries(ExpiryTimes.of(ServerVersion.parse(node.version())));
+        return new ServerConnection(link, timeout);
+    }
+
+    /** Begins to connect, for a caller that reads the replies on the event loop. See {@link ServerLinkOpener#open}. */
+    public CompletableFuture<ServerLink> link(NodeAddress node, String name, ServerLink.Listener listener) {
+        return opener().open(loop, node, name, listener);
+    }
+
+    /** @throws RetryLaterException if the {@link #link} fails, or is not made in time; one that comes later is closed */
+    public static ServerLink await(CompletableFuture<ServerLink> link, NodeAddress node, Duration timeout)
+            throws RetryLaterException, InterruptedException {
+        boolean made = false;
+        try {
+            ServerLink open = link.get(timeout.toNanos(), TimeUnit.NANOSECONDS);
+            made = true;
+            return open;
+        } catch (TimeoutException e) {
+            throw new RetryLaterException("no connection to " + node + " within " + timeout.toMillis() + " ms");
+        } catch (ExecutionException e) {
+            throw RetryLaterException.of(e);
+        } finally {
+            if (!made) {
+                link.thenAccept(ServerLink::close);
+            }
+        }
+    }
+
+    /** With {@link #loop}, for a caller that lives on the event loop and reconnects there. */
+    public ServerLinkOpener opener() {
+        return new ServerLinkOpener(deployment);
+    }
+
+    public EventLoop loop() {
+        return loop;
+    }
+
+    /** Also ends all connections. */
+    @Override
+    public void close() {
+        closer.run();
+    }
+}

@@ -1,0 +1,246 @@
+package dev.lockstep.sync.internal.server;
+
+import dev.lockstep.sync.internal.command.CommandWords;
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.internal.ErrorCode;
+import dev.lockstep.topology.internal.Keyspace;
+import io.netty.buffer.ByteBuf;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import java.util.function.Predicate;
+import org.jspecify.annotations.Nullable;
+
+/**
+ * Sends commands to one server, and waits for the replies. It never reconnects. Between two uses it has database 0 selected. Confined
+ * to one thread.
+ */
+public final class ServerConnection implements AutoCloseable {
+
+    private static final CommandWords MULTI = CommandWords.of("MULTI");
+    private static final CommandWords EXEC = CommandWords.of("EXEC");
+
+    /** How often within the timeout {@link #awaitAll} checks that bytes move. */
+    private static final int CHECKS = 10;
+
+    private final ServerLink link;
+    private final Duration timeout;
+
+    /** @param timeout how long it waits for a reply */
+    public ServerConnection(ServerLink link, Duration timeout) {
+        this.link = link;
+        this.timeout = timeout;
+    }
+
+    public NodeAddress node() {
+        return link.node();
+    }
+
+    public boolean isLost() {
+        return link.isLost();
+    }
+
+    public ExpiryTimes expiries() {
+        return link.expiries();
+    }
+
+    public CompletableFuture<Reply> send(CommandWords command) {
+        return link.call(command);
+    }
+
+    /**
+     * Waits for the reply to a command that was sent.
+     *
+     * @throws RetryLaterException if it does not come, or is an error that may pass
+     * @throws ErrorReplyException if it is another error
+     */
+    public Reply await(CompletableFuture<Reply> reply, CommandWords command)
+            throws RetryLaterException, InterruptedException {
+        return accepted(awaitOrError(reply, command), command);
+    }
+
+    /** As {@link #await}, but returns an error reply instead of throwing. */
+    public Reply awaitOrError(CompletableFuture<Reply> reply, CommandWords command)
+            throws RetryLaterException, InterruptedException {
+        try {
+            return reply.get(timeout.toNanos(), TimeUnit.NANOSECONDS);
+        } catch (TimeoutException e) {
+            throw new RetryLaterException(
+                    node() + " did not answer " + command.name() + " within " + timeout.toMillis() + " ms");
+        } catch (ExecutionException e) {
+            throw RetryLaterException.of(e);
+        }
+    }
+
+    /** Returns a reply that has arrived, or throws as {@link #await} does if it is an error. */
+    public Reply accepted(Reply reply, CommandWords command) throws RetryLaterException {
+        if (reply instanceof Reply.Failure failure) {
+            throw failure.retryOrStop(
+                    node() + " answered " + command.name() + " with: " + failure.text(), advice(command, failure));
+        }
+        return reply;
+    }
+
+    private static String advice(CommandWords command, Reply.Failure failure) {
+        if (failure.is(ErrorCode.NOPERM) && failure.text().matches("(?s).*access.* keys?\\b.*")) {
+            return "; let its user access the keys of the data, and those of Lockstep with ~lockstep:*";
+        }
+        String name = command.is(0, "CLIENT") && command.count() > 1 ? "CLIENT " + command.text(1) : command.name();
+        return failure.is(ErrorCode.NOPERM) ? "; grant its user the permission to call " + name : "";
+    }
+
+    /** Sends a command, and waits as {@link #await} does. */
+    public Reply ask(CommandWords command) throws RetryLaterException, InterruptedException {
+        return await(send(command), command);
+    }
+
+    public Reply ask(String... words) throws RetryLaterException, InterruptedException {
+        return ask(CommandWords.of(words));
+    }
+
+    /** Sends a command and waits for its reply, which may be an error. */
+    public Reply askOrError(CommandWords command) throws RetryLaterException, InterruptedException {
+        return awaitOrError(send(command), command);
+    }
+
+    public Reply askOrError(String... words) throws RetryLaterException, InterruptedException {
+        return askOrError(CommandWords.of(words));
+    }
+
+    /** Sends commands, at least one, as a pipeline. All but the last go in one write. */
+    public CompletableFuture<List<Reply>> sendAll(List<CommandWords> commands) {
+        List<Reply> replies = new ArrayList<>();
+        List<CommandWords> first = commands.subList(0, commands.size() - 1);
+        if (!first.isEmpty()) {
+            ByteBuf out = link.buffer(first.stream()
+                    .mapToInt(command -> command.bytes() + 16 * (command.count() + 1))
+                    .sum());
+            first.forEach(command -> command.writeTo(out));
+            link.send(out, first.size(), replies::add);
+        }
+        // Only a call learns of the loss of the connection.
+        return link.call(commands.get(first.size())).thenApply(last -> {
+            replies.add(last);
+            return replies;
+        });
+    }
+
+    /**
+     * Waits for the replies to {@link #sendAll}, which may be errors. It waits for as long as bytes move, since a large value may need
+     * longer than any timeout.
+     */
+    public List<Reply> awaitAll(CompletableFuture<List<Reply>> replies)
+            throws RetryLaterException, InterruptedException {
+        for (int still = 0; still < CHECKS; still = link.hasMoved() ? 0 : still + 1) {
+            try {
+                return replies.get(timeout.toNanos() / CHECKS, TimeUnit.NANOSECONDS);
+            } catch (TimeoutException e) {
+                // the loop checks whether bytes have moved meanwhile
+            } catch (ExecutionException e) {
+                throw RetryLaterException.unanswered(
+                        String.valueOf(RetryLaterException.of(e).getMessage()));
+            }
+        }
+        throw RetryLaterException.unanswered(node() + " has not answered for " + timeout.toMillis() + " ms");
+    }
+
+    /** {@link #sendAll} and {@link #awaitAll}. */
+    public List<Reply> askAll(List<CommandWords> commands) throws RetryLaterException, InterruptedException {
+        return awaitAll(sendAll(commands));
+    }
+
+    /** Runs commands in a database, in one round trip. It throws each error as {@link #await} does, unless that is tolerated. */
+    public List<Reply> askIn(int database, List<CommandWords> commands, Predicate<Reply.Failure> tolerated)
+            throws RetryLaterException, InterruptedException {
+        CommandWords select = CommandWords.select(database);
+        CompletableFuture<Reply> selected = database == 0 ? null : send(select);
+        List<CompletableFuture<Reply>> sent = commands.stream().map(this::send).toList();
+        if (selected != null) {
+            send(CommandWords.select(0));
+            await(selected, select);
+        }
+        List<Reply> replies = new ArrayList<>();
+        for (int i = 0; i < sent.size(); i++) {
+            Reply reply = awaitOrError(sent.get(i), commands.get(i));
+            boolean isTolerated = reply instanceof Reply.Failure failure && tolerated.test(failure);
+            replies.add(isTolerated ? reply : accepted(reply, commands.get(i)));
+        }
+        return replies;
+    }
+
+    /** Runs commands in one transaction, and returns their replies. It throws each error as {@link #await} does. */
+    public List<Reply> together(CommandWords... commands) throws RetryLaterException, InterruptedException {
+        List<CompletableFuture<Reply>> queued = new ArrayList<>();
+        queued.add(send(MULTI));
+        for (CommandWords command : commands) {
+            queued.add(send(command));
+        }
+        List<Reply> replies = ask(EXEC).elements();
+        for (CompletableFuture<Reply> each : queued) {
+            await(each, EXEC);
+        }
+        for (int i = 0; i < replies.size(); i++) {
+            accepted(replies.get(i), commands[i]);
+        }
+        return replies;
+    }
+
+    /** Selects a database until {@link #leave}. */
+    public void enter(int database) throws RetryLaterException, InterruptedException {
+        if (database != 0) {
+            ask(CommandWords.select(database));
+        }
+    }
+
+    public void leave(int database) throws RetryLaterException, InterruptedException {
+        if (database != 0) {
+            ask(CommandWords.select(0));
+        }
+    }
+
+    /** About 1,000 keys of a database, from a cursor on. */
+    public ScanPage scan(int database, String cursor) throws RetryLaterException, InterruptedException {
+        CommandWords scan = ScanPage.command(cursor, 1_000, null);
+        return ScanPage.of(askIn(database, List.of(scan), error -> false).get(0), node());
+    }
+
+    /** The databases that have keys. */
+    public List<Keyspace> keyspace() throws RetryLaterException, InterruptedException {
+        return Keyspace.of(ask("INFO", "keyspace").info());
+    }
+
+    /** The value of a setting; null if the server does not show it, as managed services do not. */
+    public @Nullable String setting(String name) throws RetryLaterException, InterruptedException {
+        List<Reply> pair = askOrError("CONFIG", "GET", name).elements();
+        return pair.size() == 2 ? pair.get(1).string() : null;
+    }
+
+    /** The facts that cost the server nothing: INFO and these settings, as far as the user may read them. */
+    public ServerFacts facts(String... settings) throws RetryLaterException, InterruptedException {
+        Map<String, String> config = new HashMap<>();
+        for (String name : settings) {
+            String value = setting(name);
+            if (value != null) {
+                config.put(name, value);
+            }
+        }
+        return ServerFacts.of(node(), askOrError("INFO"), config);
+    }
+
+    @Override
+    public void close() {
+        link.close();
+    }
+
+    @Override
+    public String toString() {
+        return node().toString();
+    }
+}

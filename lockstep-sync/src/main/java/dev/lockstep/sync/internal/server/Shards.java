@@ -1,0 +1,62 @@
+package dev.lockstep.sync.internal.server;
+
+import dev.lockstep.sync.internal.trouble.RetryLaterException;
+import dev.lockstep.topology.Node;
+import dev.lockstep.topology.NodeAddress;
+import dev.lockstep.topology.Position;
+import dev.lockstep.topology.ReplicationInfo;
+import dev.lockstep.topology.Shard;
+import java.util.Optional;
+import java.util.Set;
+import java.util.stream.Collectors;
+import org.jspecify.annotations.Nullable;
+
+/** Reads from the topology of a shard what the jobs of sync need to know of it. Pure functions. */
+public final class Shards {
+
+    private Shards() {}
+
+    /** @throws RetryLaterException if it has none at the moment */
+    public static Node primary(Shard shard) throws RetryLaterException {
+        Node primary = shard.primary();
+        if (primary == null) {
+            throw new RetryLaterException("shard " + shard.name() + " has no primary");
+        }
+        return primary;
+    }
+
+    /** The position of its primary; null if that is not known. */
+    public static @Nullable Position position(@Nullable Shard shard) {
+        Node primary = shard == null ? null : shard.primary();
+        return primary == null ? null : primary.position();
+    }
+
+    /** The node to replicate from: a replica that is in step, else the primary; none if no node answers. */
+    public static Optional<NodeAddress> nodeToReplicate(Shard shard) {
+        return shard.replicas().stream()
+                .filter(node ->
+                        node.reachable() && node.info() != null && node.info().linkUp())
+                .findFirst()
+                .or(() -> Optional.ofNullable(shard.primary()).filter(Node::reachable))
+                .map(Node::address);
+    }
+
+    /** The history of a shard's primary, and the one that it continues. */
+    public static Set<String> histories(Shard shard) {
+        Node primary = shard.primary();
+        ReplicationInfo info = primary == null ? null : primary.info();
+        if (info == null) {
+            return Set.of();
+        }
+        String parent = info.parentHistory();
+        return parent == null
+                ? Set.of(info.position().history())
+                : Set.of(info.position().history(), parent);
+    }
+
+    /** What is known of the nodes of a shard, as text for the user. */
+    public static String describe(Shard shard) {
+        String nodes = shard.nodes().map(Node::toString).collect(Collectors.joining("; "));
+        return nodes.isEmpty() ? "no node of it is known" : nodes;
+    }
+}
