@@ -5,7 +5,6 @@ import dev.lockstep.cli.shared.ConfigOption;
 import dev.lockstep.cli.shared.DeploymentConverter;
 import dev.lockstep.cli.shared.Durations;
 import dev.lockstep.cli.shared.ExitCode;
-import dev.lockstep.cli.shared.Log;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.Sizes;
 import dev.lockstep.cli.shared.StopSignal;
@@ -141,15 +140,12 @@ public final class BackupCommand implements Callable<Integer> {
     @Option(names = "--log", description = "Print each event on stderr with the time and a level.", order = 12)
     private boolean log;
 
-    @Option(names = "--json", description = "Print one JSON object at the end.", order = 13)
-    private boolean json;
-
     @Mixin
     @SuppressWarnings("UnusedVariable") // picocli acts on it by itself
     private final ConfigOption config = new ConfigOption();
 
     @Mixin
-    private final CommonOptions common = new CommonOptions();
+    private final CommonOptions common = CommonOptions.withJson(13, "Print one JSON object at the end.");
 
     /** The last words of a backup. docs/json.md explains the fields. */
     record Facts(
@@ -161,17 +157,14 @@ public final class BackupCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
-        Output output = common.output();
-        if (log) {
-            Log.asService();
-        }
+        Output output = common.output(log);
         if (release != null) {
             Backup.release(folder, release);
             output.tell(Level.INFO, "The moment '" + release + "' now expires as any other");
             printState(output);
             return ExitCode.OK.code();
         }
-        Backup backup = plan(output);
+        Backup backup = common.checked(() -> plan(output));
         return StopSignal.stops(
                 once || moment != null ? ExitCode.INTERRUPTED : ExitCode.OK,
                 () -> {
@@ -183,43 +176,38 @@ public final class BackupCommand implements Callable<Integer> {
     }
 
     private Backup plan(Output output) {
-        try {
-            common.refuse(moment == null ? List.of() : NOT_FOR_A_MOMENT, "--moment; give it to the backup that runs");
-            if (from == null) {
-                throw new IllegalArgumentException("Missing required option: '--from=URI'");
-            }
-            if (uploadLag.toMinutes() < 1) {
-                throw new IllegalArgumentException(
-                        "--upload-lag is " + uploadLag.toSeconds() + " s; expected 1m or more");
-            }
-            Backup backup = withKeep(Backup.of(from, folder), output)
-                    .every(every)
-                    .uploadLag(uploadLag)
-                    .pack(pack)
-                    .ignoreSourceMemory(ignoreSourceMemory)
-                    .psyncCommand(psyncCommand)
-                    .listener(new BackupListener() {
-                        @Override
-                        public void event(String text) {
-                            output.tell(Level.INFO, text);
-                        }
-
-                        @Override
-                        public void warning(String text) {
-                            output.tell(Level.WARN, text);
-                        }
-                    });
-            if (after != null && !(Files.isRegularFile(after) && Files.isExecutable(after))) {
-                throw new IllegalArgumentException("--after is not the path of a program that this user may run."
-                        + " For a command with arguments, write a script");
-            }
-            backup = after == null
-                    ? backup
-                    : backup.after(List.of(after.toAbsolutePath().toString()));
-            return momentEvery == null ? backup : backup.momentEvery(momentEvery);
-        } catch (IllegalArgumentException e) {
-            throw common.misuse(e);
+        common.refuse(moment == null ? List.of() : NOT_FOR_A_MOMENT, "--moment; give it to the backup that runs");
+        if (from == null) {
+            throw common.misuse("Missing required option: '--from=URI'");
         }
+        if (uploadLag.toMinutes() < 1) {
+            throw common.misuse("--upload-lag is " + uploadLag.toSeconds() + " s; expected 1m or more");
+        }
+        Backup backup = withKeep(Backup.of(from, folder), output)
+                .every(every)
+                .uploadLag(uploadLag)
+                .pack(pack)
+                .ignoreSourceMemory(ignoreSourceMemory)
+                .psyncCommand(psyncCommand)
+                .listener(new BackupListener() {
+                    @Override
+                    public void event(String text) {
+                        output.tell(Level.INFO, text);
+                    }
+
+                    @Override
+                    public void warning(String text) {
+                        output.tell(Level.WARN, text);
+                    }
+                });
+        if (after != null && !(Files.isRegularFile(after) && Files.isExecutable(after))) {
+            throw common.misuse("--after is not the path of a program that this user may run."
+                    + " For a command with arguments, write a script");
+        }
+        backup = after == null
+                ? backup
+                : backup.after(List.of(after.toAbsolutePath().toString()));
+        return momentEvery == null ? backup : backup.momentEvery(momentEvery);
     }
 
     private Backup withKeep(Backup backup, Output output) {
@@ -265,10 +253,10 @@ public final class BackupCommand implements Callable<Integer> {
                 state.oldest().map(Instant::toString).orElse(null),
                 state.latest().map(Instant::toString).orElse(null),
                 state.bytes());
-        if (json) {
-            output.json(facts);
-            return;
-        }
+        output.result(facts, text -> print(facts, text));
+    }
+
+    private void print(Facts facts, Output output) {
         output.line(folder + " (" + Sizes.text(facts.bytes) + ") has "
                 + (facts.latest == null
                         ? "no sound moment."

@@ -157,11 +157,8 @@ public final class RestoreCommand implements Callable<Integer> {
     @Option(names = "--dry-run", description = "Check the files and the target, and change no data.", order = 14)
     private boolean dryRun;
 
-    @Option(names = "--json", description = "Print one JSON object.", order = 15)
-    private boolean json;
-
     @Mixin
-    private final CommonOptions common = new CommonOptions();
+    private final CommonOptions common = CommonOptions.withJson(15, "Print one JSON object.");
 
     @Override
     public Integer call() throws Exception {
@@ -177,65 +174,42 @@ public final class RestoreCommand implements Callable<Integer> {
             } else if (into != null && to == null) {
                 facts = write(into, progress);
             } else {
-                throw common.misuse(new IllegalArgumentException(
-                        "Give either --to URI or --into FOLDER; or --list to see what can be restored"));
+                throw common.misuse("Give either --to URI or --into FOLDER; or --list to see what can be restored");
             }
-            if (json) {
-                output.json(facts);
-            } else {
-                facts.print(output);
-            }
+            output.result(facts, facts::print);
             LoadFacts load = facts.load();
             return !facts.leftOut().isEmpty() ? ExitCode.FINDINGS : load == null ? ExitCode.OK : load.exitCode();
         });
     }
 
     private int list(Output output) {
-        try {
-            common.refuse(
-                    Stream.concat(Stream.of("--until", "--to", "--into", "--expiry"), ONLY_FOR_A_TARGET.stream())
-                            .toList(),
-                    "--list");
-        } catch (IllegalArgumentException e) {
-            throw common.misuse(e);
-        }
+        common.refuse(
+                Stream.concat(Stream.of("--until", "--to", "--into", "--expiry"), ONLY_FOR_A_TARGET.stream())
+                        .toList(),
+                "--list");
         BackupList facts = BackupList.of(BackupListing.of(folder));
-        if (json) {
-            output.json(facts);
-        } else {
-            facts.print(output);
-        }
+        output.result(facts, facts::print);
         return ExitCode.OK.code();
     }
 
     private RestoreFacts load(Deployment target, LoadProgress progress) throws InterruptedException {
         Restore moment = until.in(folder, salvage);
-        Load load;
-        try {
-            load = (expiry == Expiry.AS_THEN ? moment.asThenTo(target) : moment.to(target))
-                    .with(settings -> keys.applyTo(settings)
-                            .existing(existing)
-                            .keysPerSecond(rate.keys())
-                            .bytesPerSecond(rate.bytes())
-                            .lose(lose))
-                    .salvage(salvage)
-                    .allowEviction(allowEviction)
-                    .listener(progress);
-        } catch (IllegalArgumentException e) {
-            throw common.misuse(e);
-        }
+        Load load = common.checked(() -> (expiry == Expiry.AS_THEN ? moment.asThenTo(target) : moment.to(target))
+                .with(settings -> keys.applyTo(settings)
+                        .existing(existing)
+                        .keysPerSecond(rate.keys())
+                        .bytesPerSecond(rate.bytes())
+                        .lose(lose))
+                .salvage(salvage)
+                .allowEviction(allowEviction)
+                .listener(progress));
         return RestoreFacts.of(moment, LoadFacts.run(load, target, dryRun), List.of());
     }
 
     private RestoreFacts write(Path folders, LoadProgress progress) throws InterruptedException {
-        try {
-            common.refuse(ONLY_FOR_A_TARGET, "--into, which writes the files as they are; use --to");
-            if (expiry == Expiry.AS_THEN) {
-                throw new IllegalArgumentException(
-                        "--into writes the true expiry times; for --expiry as-then use --to");
-            }
-        } catch (IllegalArgumentException e) {
-            throw common.misuse(e);
+        common.refuse(ONLY_FOR_A_TARGET, "--into, which writes the files as they are; use --to");
+        if (expiry == Expiry.AS_THEN) {
+            throw common.misuse("--into writes the true expiry times; for --expiry as-then use --to");
         }
         Restore moment = until.in(folder, false);
         return RestoreFacts.of(moment, null, moment.into(folders, progress));

@@ -4,6 +4,7 @@ import dev.lockstep.cli.shared.Durations;
 import dev.lockstep.cli.shared.TokenOption;
 import dev.lockstep.watch.Access;
 import java.time.Duration;
+import java.util.Optional;
 import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Mixin;
 import picocli.CommandLine.Option;
@@ -63,13 +64,12 @@ final class ServiceOptions {
     }
 
     /**
-     * Null without {@code --listen}.
+     * Empty without {@code --listen}.
      *
      * @throws IllegalArgumentException if the address or the token is unfit
      */
-    @Nullable
-    Access access() {
-        return listen == null ? null : token.access(listen);
+    Optional<Access> access() {
+        return Optional.ofNullable(listen).map(token::access);
     }
 
     @Nullable

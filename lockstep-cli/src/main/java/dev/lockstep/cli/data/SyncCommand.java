@@ -4,7 +4,6 @@ import dev.lockstep.cli.shared.CommonOptions;
 import dev.lockstep.cli.shared.ConfigOption;
 import dev.lockstep.cli.shared.Durations;
 import dev.lockstep.cli.shared.ExitCode;
-import dev.lockstep.cli.shared.Log;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.Screen;
 import dev.lockstep.cli.shared.Sizes;
@@ -27,6 +26,7 @@ import java.time.Duration;
 import java.util.Collections;
 import java.util.List;
 import java.util.Objects;
+import java.util.Optional;
 import java.util.concurrent.Callable;
 import java.util.concurrent.atomic.AtomicReference;
 import java.util.function.Consumer;
@@ -221,9 +221,6 @@ public final class SyncCommand implements Callable<Integer> {
             order = 24)
     private Duration hold = Duration.ofMinutes(1);
 
-    @Option(names = "--json", description = "Print one JSON object per line, at each --interval.", order = 30)
-    private boolean json;
-
     @Mixin
     private final ServiceOptions unattended = new ServiceOptions();
 
@@ -232,33 +229,24 @@ public final class SyncCommand implements Callable<Integer> {
     private final ConfigOption config = new ConfigOption();
 
     @Mixin
-    private final CommonOptions common = new CommonOptions();
+    private final CommonOptions common =
+            CommonOptions.withJson(30, "Print one JSON object per line, at each --interval.");
 
     @Override
     public Integer call() throws Exception {
-        Output output = common.output();
-        if (unattended.logs()) {
-            Log.asService();
-        }
+        Output output = common.output(unattended.logs());
         if (!pair.files().isEmpty()) {
             return load(output);
         }
-        SyncSettings settings;
-        Access access;
-        Verify verify;
-        try {
-            common.refuse(List.of("--salvage", "--allow-eviction"), "a deployment; it is for --from file:PATH");
-            if (existing == Existing.KEEP) {
-                throw new IllegalArgumentException(
-                        "--existing keep is for --from file:PATH and for restore: a copy that follows"
-                                + " its source must be the only writer of its keys. Choose fail or replace");
-            }
-            settings = settings(Sync.from(pair.from()).to(pair.to()));
-            access = unattended.access();
-            verify = comparison().rate(unattended.verifyRate());
-        } catch (IllegalArgumentException e) {
-            throw common.misuse(e);
+        common.refuse(List.of("--salvage", "--allow-eviction"), "a deployment; it is for --from file:PATH");
+        if (existing == Existing.KEEP) {
+            throw common.misuse("--existing keep is for --from file:PATH and for restore: a copy that follows"
+                    + " its source must be the only writer of its keys. Choose fail or replace");
         }
+        SyncSettings settings =
+                common.checked(() -> settings(Sync.from(pair.from()).to(pair.to())));
+        Optional<Access> access = common.checked(unattended::access);
+        Verify verify = common.checked(() -> comparison().rate(unattended.verifyRate()));
         if (dryRun) {
             return StopSignal.stops(ExitCode.INTERRUPTED, () -> preflight(settings, output));
         }
@@ -270,25 +258,16 @@ public final class SyncCommand implements Callable<Integer> {
     }
 
     private int load(Output output) throws Exception {
-        Load load;
-        try {
-            common.refuse(NOT_FOR_FILES, "files, which are loaded once; leave it out");
-            load = Load.from(pair.files().toArray(Path[]::new))
-                    .to(pair.to())
-                    .with(this::settings)
-                    .salvage(salvage)
-                    .allowEviction(allowEviction);
-        } catch (IllegalArgumentException e) {
-            throw common.misuse(e);
-        }
+        common.refuse(NOT_FOR_FILES, "files, which are loaded once; leave it out");
+        Load load = common.checked(() -> Load.from(pair.files().toArray(Path[]::new))
+                .to(pair.to())
+                .with(this::settings)
+                .salvage(salvage)
+                .allowEviction(allowEviction));
         LoadProgress progress = new LoadProgress(output, unattended.interval());
         return StopSignal.stops(ExitCode.INTERRUPTED, () -> {
             LoadFacts facts = LoadFacts.run(load.listener(progress), pair.to(), dryRun);
-            if (json) {
-                output.json(facts);
-            } else {
-                facts.print(output);
-            }
+            output.result(facts, facts::print);
             return facts.exitCode();
         });
     }
@@ -313,21 +292,16 @@ public final class SyncCommand implements Callable<Integer> {
 
     private ExitCode preflight(SyncSettings settings, Output output) throws InterruptedException {
         PreflightFacts facts = PreflightFacts.of(pair, settings.preflight());
-        if (json) {
-            output.json(facts);
-        } else {
-            facts.print(output);
-        }
+        output.result(facts, facts::print);
         return facts.ready() ? ExitCode.OK : ExitCode.FAILURE;
     }
 
-    private ExitCode run(SyncSettings settings, @Nullable Access access, Verify verify, SyncLog log, Output output)
+    private ExitCode run(SyncSettings settings, Optional<Access> access, Verify verify, SyncLog log, Output output)
             throws InterruptedException {
         SyncPace pace = new SyncPace(pair.from().toString(), pair.to().toString());
         try (SyncService service = new SyncService(pace)) {
-            if (access != null) { // first, so that a port that is taken leaves the servers untouched
-                log.note("Listening on " + service.listen(access));
-            }
+            // First, so that a port that is taken leaves the servers untouched.
+            access.map(service::listen).ifPresent(uri -> log.note("Listening on " + uri));
             log.info("Copying from " + pair.from() + " to " + pair.to());
             try (Sync sync = settings.listener(log).start()) {
                 log.follow(sync);
@@ -350,7 +324,7 @@ public final class SyncCommand implements Callable<Integer> {
     private void follow(Sync sync, SyncPace pace, SyncLog log, Output output) throws InterruptedException {
         // However seldom the progress is shown, a failure must end the command at once.
         Duration step = Collections.min(List.of(unattended.interval(), SECOND));
-        try (Screen screen = Screen.on(output, !json && !unattended.logs() && Output.isTerminal(1))) {
+        try (Screen screen = Screen.on(output, !output.isJson() && !unattended.logs() && Output.isTerminal(1))) {
             AtomicReference<Duration> due = new AtomicReference<>(Duration.ZERO);
             Consumer<SyncProgress> look = now -> {
                 SyncFacts facts = pace.facts(now);
@@ -378,7 +352,8 @@ public final class SyncCommand implements Callable<Integer> {
         CutOver end;
         try {
             // As a plain proof it compares everything at once.
-            end = sync.cutOver(hold, comparePaused ? () -> live.holds() : live, json ? text -> {} : output::line);
+            end = sync.cutOver(
+                    hold, comparePaused ? () -> live.holds() : live, output.isJson() ? text -> {} : output::line);
         } catch (TopologyException e) { // not a failure to connect: the copy was already running
             throw new SyncException(
                     "The two could not be compared: " + e.getMessage()
@@ -386,18 +361,14 @@ public final class SyncCommand implements Callable<Integer> {
                     e);
         }
         CutOverFacts facts = CutOverFacts.of(pair, keys, end, Objects.requireNonNull(seen.get()));
-        if (json) {
-            output.json(facts);
-        } else {
-            facts.print(output);
-        }
+        output.result(facts, facts::print);
         return end.done()
                 ? ExitCode.OK
                 : facts.verification().verdict().equals("DIFFERENT") ? ExitCode.FINDINGS : ExitCode.FAILURE;
     }
 
     private void show(SyncFacts facts, SyncLog log, Output output, Screen screen) {
-        if (json) {
+        if (output.isJson()) {
             output.json(facts);
         } else if (unattended.logs()) {
             log.info("After " + SyncText.line(facts));

@@ -140,40 +140,32 @@ public final class VerifyCommand implements Callable<Integer> {
             order = 10)
     private String[] lose = {};
 
-    @Option(names = "--json", description = "Print one JSON object.", order = 11)
-    private boolean json;
-
     @Mixin
-    private final CommonOptions common = new CommonOptions();
+    private final CommonOptions common = CommonOptions.withJson(11, "Print one JSON object.");
 
     @Override
     public Integer call() throws Exception {
         Output output = common.output();
         Path files = folder;
         if (files == null) {
-            Verify verify = plan();
+            Verify verify = common.checked(this::plan);
             return StopSignal.stops(ExitCode.INTERRUPTED, () -> run(verify, output));
         }
         if (files.toString().matches("(?is)(redis|valkey)[a-z-]*:/.*")) { // it may have a password
-            throw common.misuse(new IllegalArgumentException("Expected a folder. Give URIs with --from and --to"));
+            throw common.misuse("Expected a folder. Give URIs with --from and --to");
         }
         return StopSignal.stops(ExitCode.INTERRUPTED, () -> check(files, output));
     }
 
     private ExitCode check(Path files, Output output) throws InterruptedException {
         LoadProgress progress = new LoadProgress(output, Duration.ofSeconds(1));
-        Load load = null;
-        Verify verify = deep ? plan() : null;
-        try {
-            common.refuse(deep ? List.of() : ONLY_TO_COMPARE, "a FOLDER without --deep");
-            if (deep) {
-                load = Load.from(files)
+        Verify verify = deep ? common.checked(this::plan) : null;
+        common.refuse(deep ? List.of() : ONLY_TO_COMPARE, "a FOLDER without --deep");
+        Load load = deep
+                ? common.checked(() -> Load.from(files)
                         .to(pair.to())
-                        .with(settings -> keys.applyTo(settings).lose(lose));
-            }
-        } catch (IllegalArgumentException e) {
-            throw common.misuse(e);
-        }
+                        .with(settings -> keys.applyTo(settings).lose(lose)))
+                : null;
         FolderCheck found = examine(files, progress);
         FileCheck check = found.files();
         VerifyFacts compared = null;
@@ -183,11 +175,7 @@ public final class VerifyCommand implements Callable<Integer> {
         }
         FolderFacts.Age age = maxAge == null ? null : FolderFacts.Age.of(found.restores(), maxAge, Instant.now());
         FolderFacts facts = FolderFacts.of(check, compared, age);
-        if (json) {
-            output.json(facts);
-        } else {
-            facts.print(output);
-        }
+        output.result(facts, facts::print);
         return (age == null ? check.verdict() == FileCheck.Verdict.SOUND : age.ok()) ? ExitCode.OK : ExitCode.FINDINGS;
     }
 
@@ -207,22 +195,18 @@ public final class VerifyCommand implements Callable<Integer> {
     }
 
     private Verify plan() {
-        try {
-            common.refuse(
-                    folder == null ? List.of("--deep", "--max-age") : List.of("--fail-on-empty"),
-                    folder == null ? "two deployments; name a FOLDER too" : "a FOLDER");
-            for (String option : List.of("--from", "--to")) {
-                if (!common.isGiven(option)) {
-                    throw new IllegalArgumentException("Missing required option: '" + option + "=URI'");
-                }
+        common.refuse(
+                folder == null ? List.of("--deep", "--max-age") : List.of("--fail-on-empty"),
+                folder == null ? "two deployments; name a FOLDER too" : "a FOLDER");
+        for (String option : List.of("--from", "--to")) {
+            if (!common.isGiven(option)) {
+                throw common.misuse("Missing required option: '" + option + "=URI'");
             }
-            Verify verify = keys.applyTo(Verify.between(pair.from(), pair.to())).lose(lose);
-            verify = rate == null ? verify : verify.rate(rate);
-            verify = named == null ? verify : verify.named(named);
-            return patience == null ? verify : verify.patience(patience);
-        } catch (IllegalArgumentException e) {
-            throw common.misuse(e);
         }
+        Verify verify = keys.applyTo(Verify.between(pair.from(), pair.to())).lose(lose);
+        verify = rate == null ? verify : verify.rate(rate);
+        verify = named == null ? verify : verify.named(named);
+        return patience == null ? verify : verify.patience(patience);
     }
 
     private static VerifyResult compare(Verify verify, Output output) throws InterruptedException {
@@ -234,11 +218,7 @@ public final class VerifyCommand implements Callable<Integer> {
     private ExitCode run(Verify verify, Output output) throws InterruptedException {
         VerifyResult result = compare(verify, output);
         VerifyFacts facts = VerifyFacts.of(pair, keys, result);
-        if (json) {
-            output.json(facts);
-        } else {
-            facts.print(output);
-        }
+        output.result(facts, facts::print);
         return switch (result.verdict()) {
             case EQUAL -> failOnEmpty && result.keys() == 0 ? ExitCode.FAILURE : ExitCode.OK;
             case DIFFERENT -> ExitCode.FINDINGS;

@@ -105,43 +105,36 @@ public final class UpCommand implements Callable<Integer> {
             order = 21)
     private @Nullable Path dir;
 
-    @Option(names = "--json", description = "Print one JSON object instead of text.", order = 30)
-    private boolean json;
-
     @Mixin
-    private final CommonOptions common = new CommonOptions();
+    private final CommonOptions common = CommonOptions.withJson(30, "Print one JSON object instead of text.");
 
     @Override
     public Integer call() throws Exception {
         Output output = common.output();
-        LocalRedis plan = plan(output);
+        LocalRedis plan = common.checked(() -> plan(output));
         return StopSignal.stops(ExitCode.OK, () -> run(plan, output));
     }
 
     private LocalRedis plan(Output output) {
-        try {
-            LocalRedis plan = kind.plan(size(), port, output).tls(tls);
-            String password = secrets.password(System.getenv(), output);
-            String sentinelPassword = secrets.sentinelPassword(output);
-            if (password != null) {
-                plan.password(password);
-            }
-            if (sentinelPassword != null) {
-                if (kind == UpKind.CLUSTER) {
-                    throw new IllegalArgumentException("A cluster has no sentinels, so there is no password of theirs");
-                }
-                plan.sentinelPassword(sentinelPassword);
-            }
-            if (serverBin != null) {
-                plan.serverBin(serverBin);
-            }
-            if (dir != null) {
-                plan.dir(dir);
-            }
-            return plan;
-        } catch (IllegalArgumentException e) {
-            throw common.misuse(e);
+        LocalRedis plan = kind.plan(size(), port, output).tls(tls);
+        String password = secrets.password(System.getenv(), output);
+        String sentinelPassword = secrets.sentinelPassword(output);
+        if (password != null) {
+            plan.password(password);
         }
+        if (sentinelPassword != null) {
+            if (kind == UpKind.CLUSTER) {
+                throw common.misuse("A cluster has no sentinels, so there is no password of theirs");
+            }
+            plan.sentinelPassword(sentinelPassword);
+        }
+        if (serverBin != null) {
+            plan.serverBin(serverBin);
+        }
+        if (dir != null) {
+            plan.dir(dir);
+        }
+        return plan;
     }
 
     private UpKind.Size size() {
@@ -192,11 +185,7 @@ public final class UpCommand implements Callable<Integer> {
                 awaitReplicas(deployment);
             }
             UpFacts facts = UpFacts.of(deployment, tls);
-            if (json) {
-                output.json(facts);
-            } else {
-                facts.print(output);
-            }
+            output.result(facts, facts::print);
             output.progress("Ctrl-C stops the servers" + (dir == null ? " and removes their files." : "."));
             Thread.sleep(Long.MAX_VALUE);
         }

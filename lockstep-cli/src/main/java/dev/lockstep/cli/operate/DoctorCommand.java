@@ -67,9 +67,6 @@ public final class DoctorCommand implements Callable<Integer> {
             order = 1)
     private Severity failOn = Severity.ERROR;
 
-    @Option(names = "--json", description = "Print one JSON object.", order = 2)
-    private boolean json;
-
     @Option(
             names = "--backup",
             paramLabel = "FOLDER",
@@ -85,21 +82,16 @@ public final class DoctorCommand implements Callable<Integer> {
     private final AcceptOption accept = new AcceptOption();
 
     @Mixin
-    private final CommonOptions common = new CommonOptions();
+    private final CommonOptions common = CommonOptions.withJson(2, "Print one JSON object.");
 
     @Override
     public Integer call() throws Exception {
         Output output = common.output();
-        AcceptedFindings accepted;
-        try {
-            List<String> names = Stream.concat(
-                            deployments.stream().map(Patient::name),
-                            folders.stream().map(Path::toString))
-                    .toList();
-            accepted = accept.sorter(names);
-        } catch (IllegalArgumentException e) {
-            throw common.misuse(e);
-        }
+        List<String> names = Stream.concat(
+                        deployments.stream().map(Patient::name),
+                        folders.stream().map(Path::toString))
+                .toList();
+        AcceptedFindings accepted = common.checked(() -> accept.sorter(names));
         return StopSignal.stops(ExitCode.INTERRUPTED, () -> run(output, accepted));
     }
 
@@ -108,14 +100,14 @@ public final class DoctorCommand implements Callable<Integer> {
         for (Patient patient : deployments) {
             Report report = accepted.without(patient.name, Doctor.examine(patient.deployment));
             reports.add(report);
-            if (!json) {
+            if (!output.isJson()) {
                 output.lines(DoctorText.lines(report));
             }
         }
         List<BackupReport> backups = folders.stream()
                 .map(folder -> accepted.without(folder.toString(), backupAge.examine(folder)))
                 .toList();
-        if (json) {
+        if (output.isJson()) {
             output.json(new Facts(1, reports, backups, accepted.all()));
         } else {
             backups.forEach(backup -> output.lines(DoctorText.lines(backup)));

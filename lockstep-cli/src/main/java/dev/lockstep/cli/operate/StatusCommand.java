@@ -72,9 +72,6 @@ public final class StatusCommand implements Callable<Integer> {
             order = 1)
     private @Nullable Duration watch;
 
-    @Option(names = "--json", description = "Print one JSON object. With --watch, print one per line.", order = 2)
-    private boolean json;
-
     @Option(
             names = "--fail-on",
             paramLabel = "LEVEL",
@@ -95,14 +92,14 @@ public final class StatusCommand implements Callable<Integer> {
     private final BackupAge backupAge = new BackupAge();
 
     @Mixin
-    private final CommonOptions common = new CommonOptions();
+    private final CommonOptions common =
+            CommonOptions.withJson(2, "Print one JSON object. With --watch, print one per line.");
 
     @Override
     public Integer call() throws Exception {
         Output output = common.output();
         if (watch != null && failOn != null) {
-            throw common.misuse(new IllegalArgumentException(
-                    "--fail-on does not go with --watch, which has no end; leave out one of them"));
+            throw common.misuse("--fail-on does not go with --watch, which has no end; leave out one of them");
         }
         return StopSignal.stops(watch == null ? ExitCode.INTERRUPTED : ExitCode.OK, () -> run(output));
     }
@@ -147,7 +144,7 @@ public final class StatusCommand implements Callable<Integer> {
     }
 
     private ExitCode watch(Observation observation, Duration interval, Output output) throws InterruptedException {
-        try (Screen screen = Screen.on(output, !json)) {
+        try (Screen screen = Screen.on(output, !output.isJson())) {
             while (output.isRead()) {
                 show(of(observation, observation.snapshot()), screen, output);
                 Thread.sleep(interval.toMillis());
@@ -159,7 +156,7 @@ public final class StatusCommand implements Callable<Integer> {
     /** Without a primary, still shows the remaining nodes and what the sentinels report. */
     private ExitCode withoutPrimary(Observation observation, TopologyException why, Output output) {
         DeploymentStatus status = of(observation, observation.snapshot());
-        if (json || status.isAnswered() || backup != null) {
+        if (output.isJson() || status.isAnswered() || backup != null) {
             show(status, output::lines, output);
         }
         if (failOn != null && why.kind() == TopologyException.Kind.NO_PRIMARY) {
@@ -169,7 +166,7 @@ public final class StatusCommand implements Callable<Integer> {
     }
 
     private void show(DeploymentStatus status, Screen screen, Output output) {
-        if (json) {
+        if (output.isJson()) {
             output.json(status);
         } else {
             screen.show(StatusText.lines(status));

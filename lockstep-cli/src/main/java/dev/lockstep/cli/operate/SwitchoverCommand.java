@@ -72,11 +72,8 @@ public final class SwitchoverCommand implements Callable<Integer> {
             order = 2)
     private boolean acceptDifferences;
 
-    @Option(names = "--json", description = "Print one JSON object.", order = 3)
-    private boolean json;
-
     @Mixin
-    private final CommonOptions common = new CommonOptions();
+    private final CommonOptions common = CommonOptions.withJson(3, "Print one JSON object.");
 
     @Override
     public Integer call() throws Exception {
@@ -90,11 +87,7 @@ public final class SwitchoverCommand implements Callable<Integer> {
             refuseEndpoint(observation.watcher());
             Switchover done = Switchover.run(observation.watcher(), to, acceptDifferences, output::progress);
             SwitchoverFacts facts = SwitchoverFacts.of(deployment, done);
-            if (json) {
-                output.json(facts);
-            } else {
-                facts.print(output);
-            }
+            output.result(facts, facts::print);
             return ExitCode.OK;
         } catch (SwitchoverException e) {
             if (Thread.currentThread().isInterrupted()) {

@@ -4,7 +4,6 @@ import dev.lockstep.cli.shared.CommonOptions;
 import dev.lockstep.cli.shared.ConfigOption;
 import dev.lockstep.cli.shared.Durations;
 import dev.lockstep.cli.shared.ExitCode;
-import dev.lockstep.cli.shared.Log;
 import dev.lockstep.cli.shared.Output;
 import dev.lockstep.cli.shared.StopSignal;
 import dev.lockstep.cli.shared.TokenOption;
@@ -115,17 +114,13 @@ public final class WatchCommand implements Callable<Integer> {
 
     @Override
     public Integer call() throws Exception {
-        Output output = common.output();
-        Log.asService();
-        WatchSettings settings;
-        try {
-            settings = alarms.isTest() ? alarms.addTo(new WatchSettings(Access.of("0", null), history)) : settings();
-        } catch (IllegalArgumentException e) {
-            throw common.misuse(e);
-        }
+        Output output = common.output(true);
         if (alarms.isTest()) {
+            WatchSettings settings =
+                    common.checked(() -> alarms.addTo(new WatchSettings(Access.of("0", null), history)));
             return (Watch.testAlarm(settings, output::line) ? ExitCode.OK : ExitCode.FAILURE).code();
         }
+        WatchSettings settings = common.checked(this::settings);
         return StopSignal.stops(ExitCode.OK, () -> {
             try (Watch watch = Watch.start(settings)) {
                 output.line("The page is at " + watch.uri());
@@ -137,7 +132,7 @@ public final class WatchCommand implements Callable<Integer> {
 
     private WatchSettings settings() {
         if (deployments.isEmpty() && copies.isEmpty() && backups.isEmpty()) {
-            throw new IllegalArgumentException("Nothing to watch. Name a deployment, such as redis://127.0.0.1:6379");
+            throw common.misuse("Nothing to watch. Name a deployment, such as redis://127.0.0.1:6379");
         }
         WatchSettings settings = alarms.addTo(new WatchSettings(token.access(listen), history));
         for (String text : deployments) {

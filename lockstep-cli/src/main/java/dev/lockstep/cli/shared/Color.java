@@ -3,7 +3,7 @@ package dev.lockstep.cli.shared;
 import org.jspecify.annotations.Nullable;
 
 /** When text is coloured. */
-public enum Color {
+enum Color {
     AUTO,
     ALWAYS,
     NEVER;

@@ -1,7 +1,10 @@
 package dev.lockstep.cli.shared;
 
 import java.util.List;
+import java.util.function.Supplier;
+import org.jspecify.annotations.Nullable;
 import picocli.CommandLine.Model.CommandSpec;
+import picocli.CommandLine.Model.OptionSpec;
 import picocli.CommandLine.Option;
 import picocli.CommandLine.ParameterException;
 import picocli.CommandLine.Spec;
@@ -38,17 +41,65 @@ public final class CommonOptions {
     @SuppressWarnings("NullAway.Init") // picocli sets it
     private CommandSpec command;
 
+    /** Not an annotated field, because each command describes it in its own words. Null for a command without JSON. */
+    private @Nullable OptionSpec json;
+
+    private boolean service;
+
+    /** The common options and {@code --json}, which the command's help shows at this order and with this description. */
+    public static CommonOptions withJson(int order, String description) {
+        CommonOptions options = new CommonOptions();
+        options.json = OptionSpec.builder("--json")
+                .description(description)
+                .order(order)
+                .initialValue(false)
+                .build();
+        return options;
+    }
+
+    /** Picocli calls this when it reads the mixin. */
+    @Spec
+    void addJsonTo(CommandSpec mixin) {
+        if (json != null) {
+            mixin.addOption(json);
+        }
+    }
+
     /** Sets the log level that the options ask for, and returns where to print. */
     public Output output() {
+        return output(false);
+    }
+
+    /** @param asService whether events and failures go into a log with times, and a server that is not ready gives exit code 4 */
+    public Output output(boolean asService) {
+        service = asService;
         if (debug || verbose) {
             Log.verbose(debug);
         }
-        return new Output(command.commandLine().getOut(), command.commandLine().getErr(), color);
+        if (service) {
+            Log.asService();
+        }
+        boolean asJson = json != null && json.<Boolean>getValue();
+        return new Output(command.commandLine().getOut(), command.commandLine().getErr(), color, asJson, service);
     }
 
     /** The exception for options that conflict or are out of range. It is printed with a hint at the help. */
+    public ParameterException misuse(String why) {
+        return new ParameterException(command.commandLine(), why);
+    }
+
+    /** The same for a refusal by another module. */
     public ParameterException misuse(IllegalArgumentException why) {
-        return new ParameterException(command.commandLine(), String.valueOf(why.getMessage()), why);
+        return misuse(String.valueOf(why.getMessage()));
+    }
+
+    /** Builds something from the options. If that throws an {@link IllegalArgumentException}, the user has misused them. */
+    public <T> T checked(Supplier<T> fromOptions) {
+        try {
+            return fromOptions.get();
+        } catch (IllegalArgumentException e) {
+            throw misuse(e);
+        }
     }
 
     /** Whether the user typed the option, as opposed to its having its default. */
@@ -56,13 +107,17 @@ public final class CommonOptions {
         return command.commandLine().getParseResult().hasMatchedOption(option);
     }
 
-    /** @throws IllegalArgumentException if the user typed one of these options, which has no meaning for {@code what} */
+    /** @throws ParameterException if the user typed one of these options, which has no meaning for {@code what} */
     public void refuse(List<String> options, String what) {
         for (String option : options) {
             if (isGiven(option)) {
-                throw new IllegalArgumentException(option + " has no meaning for " + what);
+                throw misuse(option + " has no meaning for " + what);
             }
         }
+    }
+
+    boolean isService() {
+        return service;
     }
 
     boolean isDebug() {

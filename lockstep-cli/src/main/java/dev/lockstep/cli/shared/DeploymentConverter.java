@@ -30,7 +30,7 @@ public final class DeploymentConverter implements ITypeConverter<Deployment> {
      *
      * @param side the prefix of the side's variables, such as {@code LOCKSTEP_SOURCE}
      */
-    public static Deployment read(String uri, String side, Map<String, String> environment) {
+    static Deployment read(String uri, String side, Map<String, String> environment) {
         Map<String, String> own = new HashMap<>(environment);
         prefer(side + "_AUTH", USUAL_PASSWORD, own);
         prefer(side + "_SENTINEL_AUTH", USUAL_PASSWORD_OF_SENTINELS, own);

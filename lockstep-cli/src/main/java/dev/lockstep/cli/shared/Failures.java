@@ -97,16 +97,19 @@ public final class Failures
     }
 
     private int report(Throwable failure, CommandLine command) {
+        CommonOptions common = commonOptions(command);
         PrintWriter err = command.getErr();
-        if (Log.isService()) {
+        if (common.isService()) {
             LoggerFactory.getLogger(Failures.class).error("{}", text(failure));
         } else {
             err.println("lockstep: " + pastable(text(failure)));
         }
-        if (isDebug(command)) {
+        if (common.isDebug()) {
             failure.printStackTrace(err);
         }
-        return getExitCode(failure);
+        // Only for a service, because the scripts of earlier releases expect 1 from a server that is not ready.
+        boolean mayBeRestarted = common.isService() && failure instanceof SyncException e && e.serverWasNotReady();
+        return mayBeRestarted ? ExitCode.CANNOT_CONNECT.code() : getExitCode(failure);
     }
 
     /** A user may paste a whole message into a shell, so this makes its sentences harmless there. */
@@ -126,9 +129,12 @@ public final class Failures
         return line.startsWith("  ") && (ShellText.isCommand(line.strip()) || ShellText.isDecision(line.strip()));
     }
 
-    private static boolean isDebug(CommandLine command) {
-        return command.getCommandSpec().mixins().values().stream()
-                .anyMatch(mixin -> mixin.userObject() instanceof CommonOptions common && common.isDebug());
+    private static CommonOptions commonOptions(CommandLine command) {
+        return command.getMixins().values().stream()
+                .filter(CommonOptions.class::isInstance)
+                .map(CommonOptions.class::cast)
+                .findFirst()
+                .orElseThrow();
     }
 
     private static String text(Throwable failure) {
@@ -151,9 +157,6 @@ public final class Failures
 
     @Override
     public int getExitCode(Throwable failure) {
-        // Only as a service, because the scripts of earlier releases expect 1 from a server that is not ready.
-        boolean mayPass = failure instanceof TopologyException
-                || (Log.isService() && failure instanceof SyncException refusal && refusal.serverWasNotReady());
-        return (mayPass ? ExitCode.CANNOT_CONNECT : ExitCode.FAILURE).code();
+        return (failure instanceof TopologyException ? ExitCode.CANNOT_CONNECT : ExitCode.FAILURE).code();
     }
 }

@@ -21,8 +21,6 @@ public final class Log {
     /** The level that {@link #verbose} has set. A drill hands this system property on to the JVM of its clients. */
     private static final String LEVEL = "lockstep.log-level";
 
-    private static volatile boolean timed;
-
     private Log() {}
 
     /** Sets the log up at the start of the JVM. */
@@ -54,9 +52,9 @@ public final class Log {
 
     /**
      * Turns the log into that of a service: each line has the date, the time and a level, and the command and {@code watch} also log
-     * their events. Call it after {@link CommonOptions#output}, whose levels it keeps.
+     * their events. It keeps the levels of {@link #verbose}.
      */
-    public static void asService() {
+    static void asService() {
         LoggerContext context = (LoggerContext) LoggerFactory.getILoggerFactory();
         boolean everything = context.getLogger("dev.lockstep").isDebugEnabled();
         context.getLogger(Logger.ROOT_LOGGER_NAME).detachAndStopAllAppenders();
@@ -65,12 +63,6 @@ public final class Log {
             context.getLogger("dev.lockstep.cli").setLevel(Level.INFO);
             context.getLogger("dev.lockstep.watch").setLevel(Level.INFO);
         }
-        timed = true;
-    }
-
-    /** Whether {@link #asService} was called, so that a failure belongs in the log. */
-    static boolean isService() {
-        return timed;
     }
 
     private static void install(LoggerContext context, String pattern, Level ours) {

@@ -3,6 +3,7 @@ package dev.lockstep.cli.shared;
 import java.io.PrintWriter;
 import java.util.Arrays;
 import java.util.List;
+import java.util.function.Consumer;
 import org.jline.utils.AttributedString;
 import org.slf4j.LoggerFactory;
 import org.slf4j.event.Level;
@@ -14,11 +15,15 @@ public final class Output {
     private final PrintWriter out;
     private final PrintWriter err;
     private final Color color;
+    private final boolean json;
+    private final boolean service;
 
-    public Output(PrintWriter out, PrintWriter err, Color color) {
+    Output(PrintWriter out, PrintWriter err, Color color, boolean json, boolean service) {
         this.out = out;
         this.err = err;
         this.color = color;
+        this.json = json;
+        this.service = service;
     }
 
     /** Whether stdout (1) or stderr (2) is a terminal. Only the launcher can find out, so the answer is false without it. */
@@ -58,6 +63,20 @@ public final class Output {
         return color;
     }
 
+    /** Whether the user has asked for {@code --json}. */
+    public boolean isJson() {
+        return json;
+    }
+
+    /** Prints a command's result: with {@code --json} the facts, or else what {@code asText} prints. */
+    public void result(Object facts, Consumer<Output> asText) {
+        if (json) {
+            json(facts);
+        } else {
+            asText.accept(this);
+        }
+    }
+
     /** Prints one object on one line. */
     public void json(Object value) {
         out.println(Json.MAPPER.writeValueAsString(value));
@@ -69,7 +88,7 @@ public final class Output {
 
     /** Prints an event or a warning on stderr, or into the log of a service. */
     public void tell(Level level, String text) {
-        if (Log.isService()) {
+        if (service) {
             LoggerFactory.getLogger(Output.class).atLevel(level).log("{}", text);
         } else {
             progress((level == Level.WARN ? "warning: " : "") + text);

@@ -33,7 +33,7 @@ public final class TokenOption {
 
     /** Null if the user gave none. */
     @Nullable
-    public String read() {
+    String read() {
         if (file != null) {
             return secret(file).read();
         }

@@ -2,8 +2,7 @@ package dev.lockstep.cli.data;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.lockstep.cli.shared.Color;
-import dev.lockstep.cli.shared.Output;
+import dev.lockstep.cli.shared.PlainOutput;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -29,8 +28,7 @@ class RestoreFactsTest {
         }
         StringWriter out = new StringWriter();
         PrintWriter writer = new PrintWriter(out, true);
-        new RestoreFacts(1, "", 0, false, null, null, folders, List.of())
-                .print(new Output(writer, writer, Color.NEVER));
+        new RestoreFacts(1, "", 0, false, null, null, folders, List.of()).print(PlainOutput.to(writer, writer));
         return out.toString().replace(temp + "/", "");
     }
 

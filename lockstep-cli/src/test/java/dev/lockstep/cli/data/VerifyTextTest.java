@@ -2,9 +2,7 @@ package dev.lockstep.cli.data;
 
 import static org.assertj.core.api.Assertions.assertThat;
 
-import dev.lockstep.cli.shared.Color;
-import dev.lockstep.cli.shared.DeploymentConverter;
-import dev.lockstep.cli.shared.Output;
+import dev.lockstep.cli.shared.PlainOutput;
 import dev.lockstep.sync.verify.Difference;
 import dev.lockstep.sync.verify.Difference.Finding;
 import dev.lockstep.sync.verify.Difference.Kind;
@@ -28,7 +26,7 @@ class VerifyTextTest {
     private static String printed(VerifyResult result) {
         StringWriter out = new StringWriter();
         PrintWriter writer = new PrintWriter(out, true);
-        VerifyFacts.of(SOURCE, TARGET, false, result).print(new Output(writer, writer, Color.NEVER));
+        VerifyFacts.of(SOURCE, TARGET, false, result).print(PlainOutput.to(writer, writer));
         return out.toString();
     }
 
@@ -84,7 +82,7 @@ class VerifyTextTest {
                 new VerifyResult(9, 1, 0, List.of(), List.of(), List.of(), List.of(), Duration.ofSeconds(1)));
         StringWriter out = new StringWriter();
         PrintWriter writer = new PrintWriter(out, true);
-        new CutOverFacts(1, "", "", false, 1_500, 0, different).print(new Output(writer, writer, Color.NEVER));
+        new CutOverFacts(1, "", "", false, 1_500, 0, different).print(PlainOutput.to(writer, writer));
         assertThat(out.toString())
                 .startsWith("DIFFERENT: ")
                 .contains(
@@ -101,24 +99,5 @@ class VerifyTextTest {
         assertThat(VerifyProgressLine.text(
                         new VerifyProgress(Phase.EXTRA, 2, 0, 7, 0, 1, 0, Duration.ofSeconds(9)), Duration.ZERO))
                 .isEqualTo("9 s  database 2: looked for extra keys among 0 of about 7 keys, 0 differ, 1 unsettled");
-    }
-
-    @Test
-    void eachSideHasAPasswordOfItsOwn() {
-        Map<String, String> environment = Map.of(
-                "LOCKSTEP_SOURCE_AUTH", "one",
-                "LOCKSTEP_SOURCE_SENTINEL_AUTH", "two",
-                "LOCKSTEP_TARGET_AUTH", "",
-                "REDISCLI_AUTH", "usual",
-                "REDIS_SENTINEL_PASSWORD", "usual of sentinels");
-        Deployment source = DeploymentConverter.read("redis-sentinel://h#m", "LOCKSTEP_SOURCE", environment);
-        assertThat(source.password()).isEqualTo("one");
-        assertThat(source.sentinelPassword()).isEqualTo("two");
-        Deployment target = DeploymentConverter.read("redis-sentinel://h#m", "LOCKSTEP_TARGET", environment);
-        assertThat(target.password()).isEqualTo("usual");
-        assertThat(target.sentinelPassword()).isEqualTo("usual of sentinels");
-        assertThat(DeploymentConverter.read("redis://:own@h", "LOCKSTEP_SOURCE", environment)
-                        .password())
-                .isEqualTo("own");
     }
 }

@@ -3,8 +3,8 @@ package dev.lockstep.cli.drill;
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
 
-import dev.lockstep.cli.shared.Color;
 import dev.lockstep.cli.shared.Output;
+import dev.lockstep.cli.shared.PlainOutput;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
@@ -31,8 +31,7 @@ class SecretsTest {
     private Path folder;
 
     private final StringWriter err = new StringWriter();
-    private final Output output =
-            new Output(new PrintWriter(new StringWriter()), new PrintWriter(err, true), Color.NEVER);
+    private final Output output = PlainOutput.to(new PrintWriter(new StringWriter()), new PrintWriter(err, true));
 
     private static Secrets parse(String... args) {
         return CommandLine.populateCommand(new Servers(), args).secrets;

@@ -3,9 +3,9 @@ package dev.lockstep.cli.operate;
 import static org.assertj.core.api.Assertions.assertThat;
 
 import dev.lockstep.cli.data.PreflightSample;
-import dev.lockstep.cli.shared.Color;
 import dev.lockstep.cli.shared.Failures;
 import dev.lockstep.cli.shared.Output;
+import dev.lockstep.cli.shared.PlainOutput;
 import dev.lockstep.doctor.Finding;
 import dev.lockstep.doctor.NotChecked;
 import dev.lockstep.doctor.Report;
@@ -89,7 +89,7 @@ class PastedReportsIT {
         Finding finding = new Finding(
                 "code", Severity.ERROR, told, null, null, told, told, told + "\n" + decision + "\nlockstep safe");
         StringWriter text = new StringWriter();
-        Output output = new Output(new PrintWriter(text), new PrintWriter(text), Color.NEVER);
+        Output output = PlainOutput.to(new PrintWriter(text), new PrintWriter(text));
         List<NotChecked> unchecked = List.of(new NotChecked("code", "a:1", told));
         output.lines(DoctorText.lines(new Report("redis://a?b=1&c=2", 1, List.of(finding), unchecked)));
         output.line(
