@@ -155,12 +155,17 @@ final class WatcherLoop implements AutoCloseable {
     public void close() {
         closed = true;
         wake();
-        if (Thread.currentThread() != thread) {
-            try {
-                thread.join(MILLIS_TO_END);
-            } catch (InterruptedException e) {
-                Thread.currentThread().interrupt();
-            }
+        if (Thread.currentThread() == thread) {
+            return;
+        }
+        boolean interrupted = Thread.interrupted(); // a caller that closes because of an interrupt waits too
+        try {
+            thread.join(MILLIS_TO_END);
+        } catch (InterruptedException e) {
+            interrupted = true;
+        }
+        if (interrupted) {
+            Thread.currentThread().interrupt();
         }
     }
 }

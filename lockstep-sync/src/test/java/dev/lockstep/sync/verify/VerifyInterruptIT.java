@@ -2,7 +2,6 @@ package dev.lockstep.sync.verify;
 
 import static org.assertj.core.api.Assertions.assertThat;
 import static org.assertj.core.api.Assertions.assertThatThrownBy;
-import static org.awaitility.Awaitility.await;
 
 import dev.lockstep.local.LocalDeployment;
 import dev.lockstep.local.LocalRedis;
@@ -29,14 +28,19 @@ class VerifyInterruptIT {
             Thread.currentThread().interrupt();
             assertThatThrownBy(() -> between(one, other).run()).isInstanceOf(InterruptedException.class);
             assertThat(Thread.interrupted()).isFalse();
+            assertNoNewWatcher(before);
             assertThatThrownBy(() -> between(one, other)
                             .listener(now -> Thread.currentThread().interrupt())
                             .run())
                     .isInstanceOf(InterruptedException.class);
-            await().untilAsserted(() -> assertThat(Thread.getAllStackTraces().keySet())
-                    .filteredOn(thread -> !before.contains(thread))
-                    .extracting(Thread::getName)
-                    .noneMatch(name -> name.startsWith("lockstep-topology")));
+            assertNoNewWatcher(before);
         }
+    }
+
+    private static void assertNoNewWatcher(Set<Thread> before) {
+        assertThat(Thread.getAllStackTraces().keySet())
+                .filteredOn(thread -> !before.contains(thread))
+                .extracting(Thread::getName)
+                .noneMatch(name -> name.startsWith("lockstep-topology"));
     }
 }
