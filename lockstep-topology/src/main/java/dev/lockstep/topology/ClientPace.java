@@ -112,12 +112,4 @@ final class ClientPace implements Pace {
             }
         }
     }
-
-    @Override
-    public boolean countsChanges() {
-        return false;
-    }
-
-    @Override
-    public void answered(NodeReport report) {}
 }

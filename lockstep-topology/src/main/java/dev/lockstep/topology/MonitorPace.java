@@ -91,13 +91,8 @@ final class MonitorPace implements Pace {
     }
 
     @Override
-    public boolean countsChanges() {
-        return true;
-    }
-
-    @Override
-    public void answered(NodeReport report) {
-        reports.accept(report);
+    public Consumer<NodeReport> reports() {
+        return reports;
     }
 
     @Override

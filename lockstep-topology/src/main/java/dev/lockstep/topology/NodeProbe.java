@@ -13,6 +13,7 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Consumer;
 import org.jspecify.annotations.Nullable;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -94,7 +95,7 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
             clients = info(commands, "clients");
         }
         CompletableFuture<String> persistence =
-                context.pace().countsChanges() && (urgent || suspected) && info() != null
+                context.pace().reports() != null && (urgent || suspected) && info() != null
                         ? AdminConnection.text(commands, "INFO", "persistence")
                         : CompletableFuture.completedFuture("");
         CompletableFuture<@Nullable String> held = data != null && identified && saysPrimary()
@@ -217,9 +218,7 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
                 accept(seen);
                 count(answer.clients(), seen.role());
                 reportData(answer.data());
-                if (seen.info() != null) {
-                    report(seen.info(), answer.persistence());
-                }
+                report(seen.info(), answer.persistence());
             }
         } catch (IllegalArgumentException e) {
             failed(new Problem(TopologyException.Kind.WRONG_SERVER, String.valueOf(e.getMessage()), true));
@@ -264,10 +263,14 @@ final class NodeProbe extends ServerProbe<StatefulRedisConnection<String, String
         }
     }
 
-    private void report(ReplicationInfo seen, String persistence) {
+    private void report(@Nullable ReplicationInfo seen, String persistence) {
+        Consumer<NodeReport> reports = context.pace().reports();
+        if (reports == null || seen == null) {
+            return;
+        }
         long changes = new InfoText(persistence).number("rdb_changes_since_last_save", -1);
         Duration took = Duration.ofNanos(context.clock().getAsLong() - polledAt());
-        context.pace().answered(new NodeReport(address, seen, changes, took));
+        reports.accept(new NodeReport(address, seen, changes, took));
     }
 
     private void identify(InfoText text) {

@@ -3,6 +3,7 @@ package dev.lockstep.topology;
 import dev.lockstep.topology.internal.PollBudget;
 import java.time.Duration;
 import java.util.Collection;
+import java.util.function.Consumer;
 import java.util.function.LongUnaryOperator;
 import org.jspecify.annotations.Nullable;
 
@@ -37,14 +38,6 @@ interface Pace {
                 }
             }
         }
-
-        @Override
-        public boolean countsChanges() {
-            return false;
-        }
-
-        @Override
-        public void answered(NodeReport report) {}
     };
 
     /**
@@ -115,14 +108,13 @@ interface Pace {
      */
     void wantMaps(Collection<NodeProbe> probes, boolean changed, long now);
 
-    /** Whether the polls during a failover ask for {@link NodeReport#changes}. */
-    boolean countsChanges();
+    /** Takes each answer of a data node; null if nobody wants them. Only for it do the polls of a failover ask for {@link NodeReport#changes}. */
+    default @Nullable Consumer<NodeReport> reports() {
+        return null;
+    }
 
     /** Null if nobody wants to know about the primaries' data. */
     default @Nullable DataListener dataListener() {
         return null;
     }
-
-    /** Takes each answer of a data node. */
-    void answered(NodeReport report);
 }
